@@ -107,3 +107,10 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} failed to write audit records.
           runbook_url: docs/runbooks/audit-log.md
+      - alert: AiexOverloaded
+        expr: sum by (job, instance) (rate(aiex_shed_total{job="aiex"}[15m])) * 60 > 6
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} refuses more than six calls a minute for overload.
+          runbook_url: docs/runbooks/overloaded.md

@@ -22,6 +22,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
+use tokio::runtime;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -63,7 +64,11 @@ pub(crate) struct OperationsPort {
 
 impl App {
     /// Builds all parts in floor order and serves.
-    pub(crate) async fn build(config: Config, args: &Args) -> anyhow::Result<Self> {
+    pub(crate) async fn build(
+        config: Config,
+        args: &Args,
+        raft: &runtime::Handle,
+    ) -> anyhow::Result<Self> {
         let started = Instant::now();
         let telemetry = install_telemetry(&config, args)?;
         open_files::raise_limit();
@@ -78,7 +83,7 @@ impl App {
         let shared = ClusterSecretWatch::open(&config.cluster).map_err(anyhow::Error::msg)?;
         let keys = (shared.as_ref(), &master_keys);
         let (handle, coordinator) =
-            start_coordinator(&config, &first_tokens, &ports, restore.clone(), keys).await?;
+            start_coordinator(&config, &first_tokens, &ports, restore.clone(), keys, raft).await?;
         let workers = crate::workers::parts(&config, ports.clients.local_addr()?)?;
         let workspaces = open_context(&config, &layout).await?;
         let secured = security::open(&config, &handle, keys, &workspaces).await?;
@@ -291,6 +296,7 @@ async fn start_coordinator(
     ports: &Ports,
     restore: Option<Restore>,
     (shared, master_keys): NodeSecrets<'_>,
+    raft: &runtime::Handle,
 ) -> anyhow::Result<(Handle, Coordinator)> {
     let mut settings = aiex_coordinator::Config::new(DataDir::at(&config.node.data_dir).cluster);
     settings.sign_of_earlier_cluster = first_tokens.sign_of_earlier_cluster().await;
@@ -303,7 +309,9 @@ async fn start_coordinator(
         .map(|shared| peer_settings::peer_settings(&config.cluster, shared, master_keys))
         .transpose()?;
     let planned = settings.planned_nodes;
-    let (handle, coordinator) = Coordinator::start(settings, Arc::new(SessionMachine)).await?;
+    let (handle, coordinator) = raft
+        .spawn(Coordinator::start(settings, Arc::new(SessionMachine)))
+        .await??;
     let shards = handle.table().shard_count();
     if ShardSplit::new(shards, planned).shards() > shards {
         tracing::warn!(

@@ -97,11 +97,18 @@ fn run(config: Config, args: &Args) -> anyhow::Result<()> {
         .thread_name("aiex-node")
         .on_thread_park(allocator::give_back)
         .build()?;
+    // Heartbeats, votes and gossip never wait behind the work of clients (ADR 0044).
+    let raft = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(runtime.metrics().num_workers())
+        .enable_all()
+        .thread_name("aiex-raft")
+        .on_thread_park(allocator::give_back)
+        .build()?;
     let ended = runtime.block_on(async {
         let mut signals = shutdown::StopSignals::listen()?;
         let hangups = signal(SignalKind::hangup())?;
         // Boxed, so that it can be left as it is: parts half built may wait for a disk or the network when they are dropped.
-        let mut building = Box::pin(app::App::build(config, args));
+        let mut building = Box::pin(app::App::build(config, args, raft.handle()));
         let app = tokio::select! {
             built = &mut building => built?,
             () = signals.asked() => {
@@ -122,7 +129,10 @@ fn run(config: Config, args: &Args) -> anyhow::Result<()> {
             false => app.run(signals).await,
         }
     });
-    runtime.shutdown_timeout(LAST_WRITES);
+    let end = std::time::Instant::now() + LAST_WRITES;
+    for it in [raft, runtime] {
+        it.shutdown_timeout(end.saturating_duration_since(std::time::Instant::now()));
+    }
     ended
 }
 

@@ -9,7 +9,11 @@ pub(crate) fn needs_operator(error: &anyhow::Error) -> bool {
     matches!(
         error.downcast_ref(),
         Some(E::ClusterExists { .. } | E::Cloned { .. })
-    )
+    ) || is_bad_certificate(error)
+}
+
+fn is_bad_certificate(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(aiex_api::Error::Tls(_)))
 }
 
 /// What a person can do about a failed start, by what failed.
@@ -29,6 +33,9 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
         )
     }) {
         return "check cluster.kms_socket, and the log of the KMS plugin";
+    }
+    if is_bad_certificate(error) {
+        return "node.tls_certificate and node.tls_key must name readable PEM files that belong together";
     }
     if error.is::<KeyNotTaken>() {
         return "--restore fills an empty directory, and --restore-key names a copy of keys/master.key of the cluster that was backed up (docs/operations.md)";

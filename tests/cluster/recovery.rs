@@ -192,3 +192,24 @@ fn a_hangup_reloads_the_log_filter() -> Result<()> {
     ensure!(node.stop()? == Some(0));
     Ok(())
 }
+
+#[test]
+fn an_unusable_certificate_is_not_worth_a_restart() -> Result<()> {
+    let home = tempfile::tempdir()?;
+    fs::write(
+        home.path().join("node.toml"),
+        "[node]\ntls_certificate = 'node.toml'\ntls_key = 'node.toml'",
+    )?;
+    let words = "--config node.toml --data-dir data --client-address 127.0.0.1:0 --operations-address 127.0.0.1:0";
+    let ran = run_to_end(
+        Command::new(binary("aiex-node")?)
+            .args(words.split(' '))
+            .current_dir(&home),
+    )?;
+    ensure!(
+        ran.code == Some(78) && ran.stderr.contains("BEGIN CERTIFICATE"),
+        "{}",
+        ran.transcript()
+    );
+    Ok(())
+}

@@ -183,3 +183,16 @@ tests:
               summary: Node a failed to write audit records.
               runbook_url: docs/runbooks/audit-log.md
       - {alertname: AiexAuditRecordsLost, eval_time: 48m}
+  - interval: 1m
+    input_series:
+      - {series: 'aiex_shed_total{job="aiex",instance="a",work="lists"}', values: 0+1x20 20+100x10 1020+0x30}
+    alert_rule_test:
+      - {alertname: AiexOverloaded, eval_time: 20m}
+      - alertname: AiexOverloaded
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {job: aiex, severity: warning, instance: a}
+            exp_annotations:
+              summary: Node a refuses more than six calls a minute for overload.
+              runbook_url: docs/runbooks/overloaded.md
+      - {alertname: AiexOverloaded, eval_time: 50m}

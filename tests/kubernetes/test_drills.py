@@ -1,8 +1,10 @@
 """Every runbook on real pods: its fault is caused, its alert fires, and its commands end it."""
 import json
 import os
+import socket
 import subprocess
 import time
+from contextlib import ExitStack
 from unittest import TestCase
 from unittest.mock import patch
 
@@ -169,7 +171,21 @@ class Drills(TestCase):
           AIEX_TOKEN=$token aiex --endpoint 127.0.0.1:7400 list nodes""")
         self.assertEqual(shown.count(".plain.svc"), 3)
 
-    def test_paused_moves(self) -> None:
+        def test_overload(self) -> None:
+        # a program whose requests never end
+        head = f"POST /aiex.v1.Sessions/List HTTP/1.1\r\nauthorization: Bearer {os.environ['AIEX_TOKEN']}\r\ncontent-length: 5\r\n\r\n"
+        with ExitStack() as calls:
+            def call() -> None:
+                calls.enter_context(socket.create_connection(("aiex-0.aiex-peers.aiex.svc", 7400), 10)).sendall(head.encode())
+
+            for _ in range(256):
+                call()
+            wait_until("the alert fires", lambda: call() or fires("AiexOverloaded"))
+            self.assertIn("healthy", manual("runbooks/overloaded", "Find the cause"))
+            new_session()
+        wait_until("it ends", lambda: not fires("AiexOverloaded"))
+
+def test_paused_moves(self) -> None:
         with alert("AiexMovesPaused", "aiex set cluster --moves off"):
             manual("runbooks/moves-paused", "Let them go on")
 

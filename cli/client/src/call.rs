@@ -3,9 +3,11 @@
 use crate::client::Client;
 use crate::retry::Backoff;
 use crate::{Error, Token};
+use aiex_proto::code::{CODE_HEADER, RETRY_AFTER_HEADER};
 use std::time::Duration;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
+use tower::retry::budget::Budget as _;
 use uuid::Uuid;
 
 /// Tries of one idempotent call, the first included.
@@ -16,6 +18,41 @@ const COPY_TIMEOUTS: u64 = 20;
 const RETRY_BASE_MS: u64 = 100;
 /// Longest delay between tries.
 const RETRY_DELAY_MS_MAX: u64 = 2_000;
+
+/// Longest wait that a node can ask for.
+const RETRY_AFTER_MS_MAX: u64 = 10_000;
+
+/// A try that failed.
+struct FailedTry {
+    error: Error,
+    /// A node has answered, so the link is not the cause.
+    is_refusal: bool,
+    /// What an overloaded node said.
+    retry_after_ms: Option<u64>,
+}
+
+impl From<Error> for FailedTry {
+    fn from(error: Error) -> Self {
+        Self {
+            error,
+            is_refusal: false,
+            retry_after_ms: None,
+        }
+    }
+}
+
+impl From<Status> for FailedTry {
+    fn from(status: Status) -> Self {
+        Self {
+            is_refusal: status.metadata().contains_key(CODE_HEADER),
+            retry_after_ms: status
+                .metadata()
+                .get(RETRY_AFTER_HEADER)
+                .and_then(|it| it.to_str().ok()?.parse().ok()),
+            error: status.into(),
+        }
+    }
+}
 
 /// What every request of one call carries; a repeat carries the same.
 #[derive(Debug, Clone)]
@@ -79,6 +116,7 @@ impl Client {
     {
         self.attempt(&self.call_ids(), self.copy_timeout_ms(), message, &call)
             .await
+            .map_err(|it| it.error)
     }
 
     fn copy_timeout_ms(&self) -> u64 {
@@ -94,14 +132,18 @@ impl Client {
         let mut backoff = Backoff::new(RETRY_BASE_MS, RETRY_DELAY_MS_MAX);
         loop {
             match self.attempt(&ids, timeout_ms, message.clone(), &call).await {
-                Err(error)
-                    if error.retryable
-                        && (backoff.attempts() + 1 < ATTEMPTS_MAX
-                            || began.elapsed() < self.patience) =>
+                Err(failed)
+                    if failed.error.retryable
+                        && (began.elapsed() < self.patience
+                            || backoff.attempts() + 1 < ATTEMPTS_MAX
+                                && (!failed.is_refusal || self.retries().withdraw())) =>
                 {
-                    tokio::time::sleep(backoff.draw()).await;
+                    let asked = Duration::from_millis(
+                        failed.retry_after_ms.unwrap_or(0).min(RETRY_AFTER_MS_MAX),
+                    );
+                    tokio::time::sleep(asked + backoff.draw()).await;
                 }
-                other => return other,
+                other => return other.map_err(|it| it.error),
             }
         }
     }
@@ -118,6 +160,7 @@ impl Client {
             &call,
         )
         .await
+        .map_err(|it| it.error)
     }
 
     async fn attempt<M, R, F>(
@@ -126,7 +169,7 @@ impl Client {
         timeout_ms: u64,
         message: M,
         call: &F,
-    ) -> Result<R, Error>
+    ) -> Result<R, FailedTry>
     where
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
@@ -135,15 +178,19 @@ impl Client {
         let timeout = Duration::from_millis(timeout_ms);
         request.set_timeout(timeout);
         let answer = match tokio::time::timeout(timeout, call(channel, request)).await {
-            Ok(answer) => answer.map(Response::into_inner).map_err(Error::from),
+            Ok(answer) => answer.map(Response::into_inner).map_err(FailedTry::from),
             Err(_) => Err(Error::unreachable(format!(
                 "the node gave no answer within {timeout_ms} ms"
-            ))),
+            ))
+            .into()),
         };
-        if let Err(error) = &answer
-            && error.retryable
-        {
-            self.forget(generation).await;
+        match &answer {
+            Ok(_) => self.retries().deposit(),
+            // a new connection would only be more work for an overloaded cluster
+            Err(failed) if failed.error.retryable && failed.retry_after_ms.is_none() => {
+                self.forget(generation).await;
+            }
+            Err(_) => {}
         }
         answer
     }

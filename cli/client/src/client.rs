@@ -51,6 +51,7 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio_stream::StreamExt as _;
 use tonic::transport::Channel;
+use tower::retry::budget::TpsBudget;
 
 /// Most bytes of one `Upload` call; the contract's limit, so callers split what is larger.
 pub const UPLOAD_BATCH_BYTES_MAX: u64 = 256 << 20;
@@ -77,7 +78,7 @@ impl Default for Config {
         Self {
             connect_timeout_ms: 3_000,
             call_timeout_ms: 30_000,
-            keepalive_interval_ms: 10_000,
+            keepalive_interval_ms: 2_000,
             keepalive_timeout_ms: 5_000,
             ca_pem: None,
         }
@@ -98,6 +99,8 @@ struct ClientState {
     config: Config,
     link: Mutex<Link>,
     notes: NoteMerger,
+    /// Of all calls that a node has refused: ten a second, and a fifth of those that succeeded.
+    retries: TpsBudget,
 }
 
 /// The addresses and the one live connection, which ends when a call finds it broken.
@@ -142,6 +145,7 @@ impl Client {
                 config,
                 link,
                 notes: NoteMerger::default(),
+                retries: TpsBudget::default(),
             }),
         };
         client.channel().await?;
@@ -173,6 +177,10 @@ impl Client {
 
     pub(crate) fn config(&self) -> &Config {
         &self.inner.config
+    }
+
+    pub(crate) fn retries(&self) -> &TpsBudget {
+        &self.inner.retries
     }
 
     pub(crate) fn notes(&self) -> &NoteMerger {

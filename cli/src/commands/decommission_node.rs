@@ -23,6 +23,14 @@ pub(super) fn run(invocation: &Invocation, args: DecommissionNode) -> Result<Exi
     };
     invocation.call(async |client| {
         client.decommission_node(request).await?;
+        if let Some(warning) = client
+            .show_cluster(Default::default())
+            .await
+            .ok()
+            .and_then(|it| it.removal_warning(&id))
+        {
+            invocation.output.warn(&warning);
+        }
         match wait {
             true => gone(&client, &id, &invocation.output).await,
             false => Ok(()),

@@ -13,7 +13,17 @@ pub(super) fn run(invocation: &Invocation, args: DrainNode) -> Result<Exit, Erro
         node_id: id.clone(),
         off,
     };
-    invocation.call(async |client| Ok(client.drain_node(request).await?))?;
+    let cluster = invocation.call(async |client| {
+        client.drain_node(request).await?;
+        Ok(client.show_cluster(Default::default()).await)
+    })?;
+    if let Some(warning) = cluster
+        .ok()
+        .filter(|_| !off)
+        .and_then(|it| it.stop_warning(&id))
+    {
+        invocation.output.warn(&warning);
+    }
     let document = json!({"node_id": id, "draining": !off});
     invocation.output.either(&document, |_| match off {
         true => format!("{id} may lead shards again"),

@@ -68,7 +68,9 @@ impl Agent {
         let events = tasks::computing(move || brought_in(&document, &user, &recorder)).await?;
         let mut copy = SessionCopy::new(self.dependencies(), target, "import");
         let write = async move {
+            copy.hide().await?;
             copy.write(events).await?;
+            copy.show().await?;
             Ok(copy.end().await)
         };
         tasks::to_the_end(self.tracker(), write).await
@@ -96,6 +98,20 @@ impl SessionCopy {
 
     pub(crate) fn store(&self) -> &dyn EventStore {
         &*self.dependencies.store
+    }
+
+    /// Keeps it out of lists until [`Self::show`]. A repeat hides nothing: the first one may have finished.
+    pub(crate) async fn hide(&self) -> Result<(), StoreError> {
+        if self.store().head(self.target).await? > 0 {
+            return Ok(());
+        }
+        self.store()
+            .set_unfinished(self.target, Some(self.dependencies.clock.now_unix_ms()))
+            .await
+    }
+
+    pub(crate) async fn show(&self) -> Result<(), StoreError> {
+        self.store().set_unfinished(self.target, None).await
     }
 
     pub(crate) async fn write(&mut self, events: Vec<Recorded>) -> Result<(), Error> {

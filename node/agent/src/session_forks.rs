@@ -138,6 +138,7 @@ async fn copy_events(
     mut forking: Forking,
     header: Recorded,
 ) -> Result<(), Error> {
+    copy.hide().await?;
     let (mut events, mut after) = (vec![header], 0);
     while after < point.seq {
         let page = read_page(copy.store(), point.session, after, point.seq).await?;
@@ -145,5 +146,6 @@ async fn copy_events(
         events.extend(page.into_iter().filter_map(|it| forking.copy(it)));
         copy.write(std::mem::take(&mut events)).await?;
     }
-    copy.write(Vec::from_iter(forking.end())).await
+    copy.write(Vec::from_iter(forking.end())).await?;
+    Ok(copy.show().await?)
 }

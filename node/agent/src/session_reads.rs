@@ -69,7 +69,17 @@ impl Agent {
                 is_member() && wanted.as_ref().is_none_or(|wanted| wanted(summary))
             }));
         }
-        let mut page = self.dependencies().store.find(query).await?;
+        let store = &self.dependencies().store;
+        let hidden = store.unfinished().await?;
+        let mut page = store
+            .find(SessionQuery {
+                limit: query.limit.saturating_add(hidden.len()),
+                ..query.clone()
+            })
+            .await?;
+        page.sessions
+            .retain(|(session, _)| hidden.iter().all(|it| it.0 != *session));
+        page.next = query.cut_page(&mut page.sessions).or(page.next);
         for (_, summary) in &mut page.sessions {
             summary.access.expire(now);
         }

@@ -1,6 +1,6 @@
 //! Names of what the edge measures. Labels: declared methods and the dozen codes, so cardinality is bounded.
 
-use metrics::{Unit, describe_counter, describe_histogram};
+use metrics::{Unit, describe_counter, describe_gauge, describe_histogram};
 use std::borrow::Cow;
 use std::time::Duration;
 
@@ -13,8 +13,22 @@ pub(crate) const GATEWAY_SECONDS: &str = "aiex_gateway_seconds";
 /// Counter, by `code`: calls that the gateway refused before it read them.
 const REFUSED_CALLERS: &str = "aiex_gateway_refused_callers_total";
 
+const SHED: &str = "aiex_shed_total";
+const IN_FLIGHT: &str = "aiex_deferrable_calls";
+const DELAY: &str = "aiex_scheduler_delay_seconds";
+
 /// Describes the metrics to the recorder; once, after it is installed.
 pub fn describe_metrics() {
+    describe_counter!(
+        SHED,
+        "Calls and prompts that were refused for overload, by kind of work"
+    );
+    describe_gauge!(IN_FLIGHT, "Calls in flight that overload would refuse");
+    describe_gauge!(
+        DELAY,
+        Unit::Seconds,
+        "The least that a ready task waited for a thread in the last two seconds"
+    );
     describe_counter!(
         REFUSED_CALLERS,
         "Gateway calls that were refused for their token or its role, by code"
@@ -41,4 +55,13 @@ pub(crate) fn model_call(outcome: &'static str, took: Duration) {
 
 pub(crate) fn refused_caller(code: &'static str) {
     metrics::counter!(REFUSED_CALLERS, "code" => code).increment(1);
+}
+
+pub(crate) fn shed(work: &'static str) {
+    metrics::counter!(SHED, "work" => work).increment(1);
+}
+
+pub(crate) fn load(in_flight: usize, delay: Duration) {
+    metrics::gauge!(IN_FLIGHT).set(in_flight as f64);
+    metrics::gauge!(DELAY).set(delay);
 }

@@ -13,6 +13,7 @@ use aiex_proto::code::ErrorCode;
 use aiex_session::RETRY_WINDOW;
 use std::time::Duration;
 use tokio::time::Instant;
+use tower::retry::budget::{Budget as _, TpsBudget};
 
 /// Tries of one call. With the pauses between them: two and a half to five seconds.
 const TRIES_MAX: u32 = 8;
@@ -20,6 +21,9 @@ const TRIES_MAX: u32 = 8;
 const FIRST_PAUSE: Duration = Duration::from_millis(40);
 /// How often a pause looks whether the owner has changed, which ends it.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
+
+/// What an owner that has handed over gets to finish a call.
+const LAST_ANSWER: Duration = Duration::from_millis(500);
 
 /// Where to do the work of a call.
 pub(crate) enum Way {
@@ -32,6 +36,7 @@ pub(crate) enum Way {
 /// The search for one call's owner.
 pub(crate) struct OwnerSearch<'a> {
     peers: &'a dyn Peers,
+    retries: &'a TpsBudget,
     shard: ShardId,
     caller: Caller,
     tries: u32,
@@ -41,9 +46,16 @@ pub(crate) struct OwnerSearch<'a> {
 }
 
 impl<'a> OwnerSearch<'a> {
-    pub(crate) fn begin(peers: &'a dyn Peers, shard: ShardId, caller: Caller) -> Self {
+    pub(crate) fn begin(
+        peers: &'a dyn Peers,
+        retries: &'a TpsBudget,
+        shard: ShardId,
+        caller: Caller,
+    ) -> Self {
+        retries.deposit();
         Self {
             peers,
+            retries,
             shard,
             caller,
             tries: 0,
@@ -76,14 +88,43 @@ impl<'a> OwnerSearch<'a> {
         }
     }
 
+    /// Gives up a relayed try once another node has taken over: a machine that is cut off closes no connection.
+    pub(crate) async fn unless_deposed<T>(
+        &self,
+        tried: impl Future<Output = Result<T, Refusal>>,
+    ) -> Result<T, Refusal> {
+        let deposed = async {
+            while [self.asked, Owner::Unknown].contains(&self.peers.owner(self.shard)) {
+                tokio::time::sleep(LAST_ANSWER).await;
+            }
+            tokio::time::sleep(LAST_ANSWER).await;
+        };
+        tokio::select! {
+            biased;
+            answer = tried => answer,
+            () = deposed => Err(moved()),
+        }
+    }
+
     /// Ends the search with the answer of a try, or pauses when another try may go better (`None`).
     pub(crate) async fn settled<T>(
         &mut self,
         tried: Result<T, Refusal>,
     ) -> Option<Result<T, Refusal>> {
         match tried {
-            Err(refusal) if refusal.retryable() && self.may_go_elsewhere() => {
-                self.pause(refusal).await.err().map(Err)
+            // without budget, only another owner gets the call
+            Err(refusal)
+                if refusal.retryable()
+                    && refusal.retry_after.is_none()
+                    && self.may_go_elsewhere() =>
+            {
+                loop {
+                    match self.pause(refusal.clone()).await {
+                        Ok(has_moved) if has_moved || self.retries.withdraw() => return None,
+                        Ok(_) => {}
+                        Err(refusal) => return Some(Err(refusal)),
+                    }
+                }
             }
             done => Some(done),
         }
@@ -100,8 +141,8 @@ impl<'a> OwnerSearch<'a> {
             && [self.asked, Owner::Unknown].contains(&self.peers.owner(self.shard))
     }
 
-    /// Waits until the owner is another one than was asked, but not for long.
-    async fn pause(&mut self, refusal: Refusal) -> Result<(), Refusal> {
+    /// Waits until the owner is another one than was asked, but not for long. True when it is.
+    async fn pause(&mut self, refusal: Refusal) -> Result<bool, Refusal> {
         self.tries += 1;
         if self.tries >= TRIES_MAX || self.has_waited_for_the_same_owner() {
             return Err(refusal);
@@ -112,10 +153,10 @@ impl<'a> OwnerSearch<'a> {
         while Instant::now() < until {
             tokio::time::sleep(LOOK_EVERY).await;
             if self.peers.owner(self.shard) != self.asked {
-                break;
+                return Ok(true);
             }
         }
-        Ok(())
+        Ok(false)
     }
 }
 

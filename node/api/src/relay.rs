@@ -1,9 +1,10 @@
 //! One hop of a call to another node, in the caller's own name.
 //!
-//! The caller's token, request id and trace go along, so that the other node decides for itself who may do what, and
+//! The caller's token, request id, deadline and trace go along, so that the other node decides for itself who may do what, and
 //! its log lines carry the same ids. A relayed call is marked and never relayed again: two nodes that each believe the
 //! other to be the owner must not play ball with it.
 
+use crate::layers::admission::CallDeadline;
 use crate::layers::authenticate::bearer;
 use crate::layers::trace::REQUEST_ID_HEADER;
 use crate::server::MESSAGE_BYTES_MAX;
@@ -31,6 +32,7 @@ const HEADERS_KEPT: [&str; 2] = ["authorization", REQUEST_ID_HEADER];
 pub(crate) struct Caller {
     headers: Arc<HeaderMap>,
     relayed: bool,
+    deadline: Option<CallDeadline>,
 }
 
 impl Caller {
@@ -45,6 +47,7 @@ impl Caller {
         Self {
             headers: Arc::new(headers),
             relayed: metadata.contains_key(RELAYED_HEADER),
+            deadline: request.extensions().get().copied(),
         }
     }
 
@@ -65,6 +68,9 @@ impl Caller {
         aiex_telemetry::inject(&Span::current(), &mut headers);
         let mut request = Request::new(message);
         *request.metadata_mut() = MetadataMap::from_headers(headers);
+        if let Some(CallDeadline(end)) = self.deadline {
+            request.set_timeout(end - tokio::time::Instant::now());
+        }
         request
     }
 }
@@ -159,5 +165,20 @@ mod tests {
         assert_eq!(headers["x-request-id"], "0190");
         assert!(!headers.contains_key("user-agent"));
         assert!(Caller::of(&relayed).relayed());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_relayed_call_gets_the_time_that_is_left() {
+        use std::time::Duration;
+        let mut request = Request::new(());
+        request.extensions_mut().insert(CallDeadline(
+            tokio::time::Instant::now() + Duration::from_secs(3),
+        ));
+        let caller = Caller::of(&request);
+        tokio::time::advance(Duration::from_secs(1)).await;
+        assert_eq!(
+            caller.request(()).metadata().get("grpc-timeout").unwrap(),
+            "2000000u"
+        );
     }
 }

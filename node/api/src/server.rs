@@ -24,6 +24,7 @@ use crate::http;
 use crate::http::operations::{self, Operations};
 use crate::layers::authenticate::authenticate;
 use crate::layers::trace::trace;
+use crate::layers::{admission, off_raft_threads};
 use crate::radar::{self, copies::FootprintCopiesService};
 use crate::services::Services;
 use crate::workspace_replication::Copies;
@@ -74,6 +75,8 @@ pub async fn serve_clients(
     services.coordinator.serve_to_peers(routes);
     services.spawn(crate::node_problems::check_regularly(Arc::clone(&services)));
     services.spawn(radar::copies::follow_peers(Arc::clone(&services)));
+    let measured = Arc::clone(&services);
+    services.spawn(async move { measured.load.measure_delay().await });
     services.spawn(radar::sweep_regularly(Arc::clone(&services)));
     services.spawn(crate::workers::supervisor::supervise(Arc::clone(&services)));
     for work in aiex_governance::background_work(&services.parts) {
@@ -137,7 +140,15 @@ pub async fn peer_routes(services: Arc<Services>) -> Result<Routes, crate::Error
             NodeKeysServer::new(NodeKeysService(Arc::clone(&services))),
         )
         .layer(axum::middleware::from_fn(trace));
-    Ok(client_router(services).await?.merge(copies).into())
+    let here = axum::middleware::from_fn_with_state(
+        tokio::runtime::Handle::current(),
+        off_raft_threads::hand_over,
+    );
+    Ok(client_router(services)
+        .await?
+        .merge(copies)
+        .layer(here)
+        .into())
 }
 
 async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> {
@@ -202,7 +213,8 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
         .into_axum_router();
     let identity = axum::middleware::from_fn_with_state(Arc::clone(&services), authenticate);
     let trace = axum::middleware::from_fn(trace);
-    Ok(router.layer(identity).layer(trace))
+    let admission = axum::middleware::from_fn_with_state(services, admission::admit);
+    Ok(router.layer(identity).layer(admission).layer(trace))
 }
 
 /// Tells health watchers when the node drains.

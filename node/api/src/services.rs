@@ -22,6 +22,7 @@ pub struct Services {
     pub workers: crate::WorkerParts,
     pub console: aiex_console::Config,
     pub readiness: Readiness,
+    pub load: crate::NodeLoad,
     /// Cancelled when the node stops: streams end with a hint to attach again.
     pub stopping: CancellationToken,
     /// Cancelled when a stopping node can wait no longer: answers of the gateway end with a word to ask again.
@@ -96,6 +97,7 @@ impl Services {
             workers: Default::default(),
             console: Default::default(),
             readiness: Readiness::default(),
+            load: Default::default(),
             stopping: CancellationToken::new(),
             last_call: CancellationToken::new(),
             tracker: TaskTracker::new(),
@@ -121,7 +123,7 @@ impl Services {
     /// Begins to look for the node that works on a session.
     pub(crate) fn owner_search(&self, session: SessionId, caller: Caller) -> OwnerSearch<'_> {
         let shard = self.coordinator.shard_of(session.as_bytes());
-        OwnerSearch::begin(self.peers.as_ref(), shard, caller)
+        OwnerSearch::begin(self.peers.as_ref(), &self.load.retries, shard, caller)
     }
 
     pub(crate) fn stopping(&self) -> CancellationToken {

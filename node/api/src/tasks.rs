@@ -13,13 +13,16 @@
 //! | recording of metrics, signals for the console | the services | never by themselves |
 //! | copies and expiry of footprints | the services | never by themselves |
 //! | supervision of workers | the services | never by itself |
+//! | call at the peer port | its answer | with the answer, or when that is dropped |
+//! | measuring the load | the services | never by itself |
+//! | refusal of a prompt | the attachment | after a second |
 //! | health notice | the services | when watchers were told that the node drains |
 
 use aiex_governance::Refusal;
 use std::future::Future;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
+use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use tracing::Instrument;
 
 /// Starts work that ends by itself.
@@ -37,6 +40,14 @@ pub(crate) fn spawn_until(
         stopping.run_until_cancelled(work).await;
     };
     tracker.spawn(work.in_current_span())
+}
+
+/// Starts work on other threads, for as long as its handle lives.
+pub(crate) fn spawn_on(
+    runtime: &tokio::runtime::Handle,
+    work: impl Future<Output = ()> + Send + 'static,
+) -> AbortOnDropHandle<()> {
+    AbortOnDropHandle::new(runtime.spawn(work))
 }
 
 /// Runs work that computes for long off the async workers.

@@ -6,6 +6,7 @@ mod actions;
 mod assets;
 mod config;
 mod guard;
+mod heavy_work;
 mod html;
 mod live;
 mod pages;

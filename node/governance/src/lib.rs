@@ -2,6 +2,7 @@
 //!
 //! It serves no port: `aiex-api` calls it.
 
+mod abandoned_copies;
 pub mod audit_checkpoints;
 mod audit_retention;
 pub mod audit_search;

@@ -330,6 +330,7 @@ impl PolicyEnforcer for PolicyInForce {
                             code,
                             message,
                             hint,
+                            ..
                         }| aiex_agent::Error::Rejected {
             code,
             message,

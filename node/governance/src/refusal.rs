@@ -1,6 +1,7 @@
 //! The only map from the services' errors to what a client sees: a code, a safe message, a hint.
 
-use aiex_proto::code::{CODE_HEADER, ErrorCode, HINT_HEADER};
+use aiex_proto::code::{CODE_HEADER, ErrorCode, HINT_HEADER, RETRY_AFTER_HEADER};
+use std::time::Duration;
 use tonic::metadata::{Ascii, Binary, MetadataValue};
 use tonic::{Code, Status};
 
@@ -12,6 +13,8 @@ pub struct Refusal {
     pub code: ErrorCode,
     pub message: String,
     pub hint: String,
+    /// Set by an overloaded node. Only the client tries such a call again.
+    pub retry_after: Option<Duration>,
 }
 
 impl Refusal {
@@ -20,6 +23,18 @@ impl Refusal {
             code,
             message: message.into(),
             hint: hint.into(),
+            retry_after: None,
+        }
+    }
+
+    pub fn overloaded(retry_after: Duration) -> Self {
+        Self {
+            retry_after: Some(retry_after),
+            ..Self::new(
+                ErrorCode::Unavailable,
+                "the node is overloaded; running turns come first",
+                "try again in a moment; if it persists, see docs/runbooks/overloaded.md",
+            )
         }
     }
 
@@ -42,13 +57,20 @@ impl Refusal {
         let code = status.metadata().get(CODE_HEADER)?.to_str().ok()?;
         let hint = status.metadata().get_bin(HINT_HEADER);
         let hint = hint.and_then(|hint| hint.to_bytes().ok());
-        Some(Self::new(
-            ErrorCode::parse(code)?,
-            status.message(),
-            hint.map_or_else(String::new, |hint| {
-                String::from_utf8_lossy(&hint).into_owned()
-            }),
-        ))
+        let wait = status
+            .metadata()
+            .get(RETRY_AFTER_HEADER)
+            .and_then(|it| it.to_str().ok()?.parse().ok());
+        Some(Self {
+            retry_after: wait.map(Duration::from_millis),
+            ..Self::new(
+                ErrorCode::parse(code)?,
+                status.message(),
+                hint.map_or_else(String::new, |hint| {
+                    String::from_utf8_lossy(&hint).into_owned()
+                }),
+            )
+        })
     }
 
     /// True when the same request may work in a moment.
@@ -76,6 +98,11 @@ impl From<Refusal> for Status {
         let mut status = Status::new(transport_code(refusal.code), refusal.message);
         let code: MetadataValue<Ascii> = MetadataValue::from_static(refusal.code.as_str());
         status.metadata_mut().insert(CODE_HEADER, code);
+        if let Some(wait) = refusal.retry_after {
+            status
+                .metadata_mut()
+                .insert(RETRY_AFTER_HEADER, (wait.as_millis() as u64).into());
+        }
         if !refusal.hint.is_empty() {
             let hint: MetadataValue<Binary> = MetadataValue::from_bytes(refusal.hint.as_bytes());
             status.metadata_mut().insert_bin(HINT_HEADER, hint);

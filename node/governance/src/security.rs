@@ -43,6 +43,7 @@ pub fn background_work(services: &Arc<NodeParts>) -> Vec<BoxFuture<'static, ()>>
         token_freshness::keep_fresh(parts()).boxed(),
         audit_retention::expire_old_records(parts()).boxed(),
         session_retention::retire_old_sessions(parts()).boxed(),
+        crate::abandoned_copies::erase_regularly(parts()).boxed(),
         master_key::follow_key_service(parts()).boxed(),
         node_keys::follow(parts()).boxed(),
     ];

@@ -13,6 +13,7 @@ mod read;
 mod rotation;
 mod shared_events;
 mod snapshots;
+mod unfinished;
 
 pub use audit_log::{LoggedRecord, audit_entry};
 pub use garbage::GARBAGE_AGE;
@@ -203,6 +204,22 @@ impl EventStore for SessionStore {
                 .await
                 .map_err(refused)
         })
+    }
+
+    fn set_unfinished(
+        &self,
+        session: SessionId,
+        since_unix_ms: Option<i64>,
+    ) -> StoreFuture<'_, ()> {
+        Box::pin(async move {
+            self.mark_unfinished(session, since_unix_ms)
+                .await
+                .map_err(refused)
+        })
+    }
+
+    fn unfinished(&self) -> StoreFuture<'_, Vec<(SessionId, i64)>> {
+        Box::pin(async move { self.marked_unfinished().await.map_err(refused) })
     }
 
     fn sharing(&self) -> Option<&dyn SharingStore> {

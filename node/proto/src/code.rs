@@ -22,3 +22,6 @@ pub const fn http_status(code: ErrorCode) -> u16 {
         ErrorCode::Internal => 500,
     }
 }
+
+/// Metadata key of an overloaded node's refusal: the milliseconds to wait, under the name that gRPC clients know.
+pub const RETRY_AFTER_HEADER: &str = "grpc-retry-pushback-ms";

@@ -5,6 +5,7 @@
 
 pub mod code;
 pub mod conflicts;
+mod fault_tolerance;
 mod file_list;
 mod task_words;
 

@@ -200,6 +200,20 @@ pub trait EventStore: Send + Sync + 'static {
         Box::pin(async move { Ok(self.find(SessionQuery::default()).await?.sessions) })
     }
 
+    /// Marks a session as a copy that is not whole yet, or with `None` ends that.
+    fn set_unfinished(
+        &self,
+        _session: SessionId,
+        _since_unix_ms: Option<i64>,
+    ) -> StoreFuture<'_, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// The marked sessions, which people's lists leave out.
+    fn unfinished(&self) -> StoreFuture<'_, Vec<(SessionId, i64)>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     /// The newest snapshot that covers no event after `until`; a store may keep few, or none.
     fn snapshot(&self, _session: SessionId, _until: Seq) -> StoreFuture<'_, Option<Vec<u8>>> {
         Box::pin(async { Ok(None) })

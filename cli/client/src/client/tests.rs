@@ -40,6 +40,21 @@ async fn an_unavailable_node_is_asked_again_under_the_same_id() {
 }
 
 #[tokio::test]
+async fn many_refused_calls_share_one_budget_of_retries() {
+    let node = TestNode::start().await;
+    let client = node.client().await;
+    node.log().refusals = u32::MAX;
+    let calls = tokio::task::LocalSet::new();
+    for _ in 0..400 {
+        let client = client.clone();
+        calls.spawn_local(async move { client.list(list()).await });
+    }
+    calls.await;
+    let tries = node.log().unary_calls;
+    assert!((401..800).contains(&tries), "{tries}");
+}
+
+#[tokio::test]
 async fn retries_end() {
     let node = TestNode::start().await;
     node.log().refusals = 100;

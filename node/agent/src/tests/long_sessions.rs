@@ -212,6 +212,41 @@ async fn an_undo_reads_back_to_its_turn_and_a_fork_is_written_in_batches() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn half_a_fork_is_not_listed() {
+    let world = world();
+    let (agent, store) = world.node_with_session().await;
+    turns(&mut at_the_end(&world, &agent).await, 0..60).await;
+    let (forker, lister, target) = (
+        permit("ana", SessionFork),
+        permit("ana", aiex_security::SessionList),
+        SessionId::from_bytes([8; 16]),
+    );
+    store.pass(1);
+    store.fail([super::harness::Fault::WaitedInVain; 8]);
+    for listed in [1, 2] {
+        assert_eq!(
+            agent
+                .fork(&forker, world.session, 0, target, None)
+                .await
+                .is_ok(),
+            listed == 2
+        );
+        assert!(world.kept.head(target).await.unwrap() > 0);
+        assert_eq!(
+            agent
+                .list(&lister, Default::default())
+                .await
+                .unwrap()
+                .sessions
+                .len(),
+            listed
+        );
+        store.heal();
+    }
+    agent.shutdown().await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_answer_above_a_mebibyte_is_kept() {
     let answer = "A line of the answer.\n".repeat(60_000);
     let world = World::new(vec![vec![says(&answer)]]);

@@ -5,6 +5,7 @@
 
 use crate::convert::event::stream_error;
 use crate::grpc::caller::{permit, session_id};
+use crate::load_shedding::Deferrable;
 use crate::owner_routing::Way;
 use crate::relay::Caller;
 use crate::services::Services;
@@ -83,7 +84,10 @@ pub(crate) async fn add_note(
             // boxed, so that notes for this node do not pay for its size
             Way::There(relay) => {
                 let request = relay.request(wanted.clone());
-                Box::pin(async move { relay.heard(relay.sessions().add_note(request).await) }).await
+                Box::pin(search.unless_deposed(async move {
+                    relay.heard(relay.sessions().add_note(request).await)
+                }))
+                .await
             }
         };
         if let Some(added) = search.settled(tried).await {
@@ -159,13 +163,19 @@ impl NoteStream {
             let (caller, auditor) = (self.caller.clone(), self.auditor.clone());
             self.under_way.push(Box::pin(async move {
                 let note = note.unwrap_or_default();
-                let added = match session_id(&note.session_id) {
-                    Ok(session) => add_note(&services, &permit, caller, session, &note).await,
-                    Err(refusal) => Err(refusal),
-                };
+                let admitted = services.load.admit(Deferrable::NewWork);
+                let added =
+                    match admitted.and_then(|place| Ok((session_id(&note.session_id)?, place))) {
+                        Ok((session, _place)) => {
+                            add_note(&services, &permit, caller, session, &note).await
+                        }
+                        Err(refusal) => Err(refusal),
+                    };
                 let outcome = added.map_or_else(
                     |refusal| {
-                        auditor.refused(note.session_id.parse().ok(), refusal.code);
+                        if refusal.retry_after.is_none() {
+                            auditor.refused(note.session_id.parse().ok(), refusal.code);
+                        }
                         Outcome::Refused(stream_error(refusal))
                     },
                     Outcome::Added,

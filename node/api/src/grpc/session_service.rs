@@ -148,7 +148,11 @@ impl Sessions for SessionService {
                 Way::Here => self.archive_here(&permit, session).await,
                 Way::There(relay) => {
                     let request = relay.request(wanted.clone());
-                    relay.heard(relay.sessions().archive(request).await)
+                    search
+                        .unless_deposed(async {
+                            relay.heard(relay.sessions().archive(request).await)
+                        })
+                        .await
                 }
             };
             if let Some(archived) = search.settled(tried).await {
@@ -185,7 +189,11 @@ impl Sessions for SessionService {
                 }
                 Way::There(relay) => {
                     let request = relay.request(wanted.clone());
-                    relay.heard(relay.sessions().update(request).await)
+                    search
+                        .unless_deposed(async {
+                            relay.heard(relay.sessions().update(request).await)
+                        })
+                        .await
                 }
             };
             if let Some(updated) = search.settled(tried).await {

@@ -8,6 +8,7 @@ use crate::convert::event::{
 };
 use crate::grpc::caller::session_id;
 use crate::layers;
+use crate::load_shedding::{Deferrable, RETRY_AFTER};
 use crate::owner_routing::Way;
 use crate::relay::Caller;
 use crate::relayed_stream::RelayedStream;
@@ -74,7 +75,9 @@ pub(crate) async fn attach(
                 attached.await.map(Attached::Here).map_err(Refusal::from)
             }
             Way::There(relay) => {
-                let stream = RelayedStream::open(relay, open.clone()).await;
+                let stream = search
+                    .unless_deposed(RelayedStream::open(relay, open.clone()))
+                    .await;
                 stream.map(|stream| Attached::There(Box::new(stream)))
             }
         };
@@ -137,7 +140,7 @@ fn live(
     };
     let (refusals, refused) = mpsc::channel(REFUSALS_WAITING_MAX);
     let let_go = CancellationToken::new();
-    let reading = read_frames(frames, attachment.sender(), refusals);
+    let reading = read_frames(Arc::clone(&services), frames, attachment.sender(), refusals);
     services.spawn(let_go.clone().run_until_cancelled_owned(reading));
     let (stopping, tokens) = (services.stopping(), Arc::clone(&services.tokens));
     let live = Live {
@@ -174,6 +177,7 @@ async fn read_open(frames: &mut Streaming<v1::ClientFrame>) -> Result<v1::Open, 
 
 /// Ends when the client closes its half or the session lets go.
 async fn read_frames(
+    services: Arc<Services>,
     mut frames: Streaming<v1::ClientFrame>,
     session: AttachmentSender,
     refusals: mpsc::Sender<Refusal>,
@@ -181,6 +185,16 @@ async fn read_frames(
     while let Ok(Some(frame)) = frames.message().await {
         match incoming_from_wire(frame) {
             Ok(incoming) => {
+                if matches!(incoming, Incoming::Prompt(_))
+                    && let Err(refusal) = services.load.admit(Deferrable::NewWork)
+                {
+                    // clients send it again as soon as they hear this, so the node does the waiting
+                    let Ok(room) = refusals.clone().reserve_owned().await else {
+                        return;
+                    };
+                    services.spawn(tokio::time::sleep(RETRY_AFTER).map(|()| room.send(refusal)));
+                    continue;
+                }
                 if session.send(incoming).await.is_err() {
                     return;
                 }

@@ -39,6 +39,10 @@ pub(crate) async fn trace(request: Request, next: Next) -> Response {
     aiex_telemetry::adopt_parent(&span, request.headers());
     let mut call = CallGuard::begin(span.clone(), method);
     let (parts, body) = next.run(request).instrument(span).await.into_parts();
+    // a line for each would be more load; they have a counter
+    call.told = parts
+        .headers
+        .contains_key(aiex_proto::code::RETRY_AFTER_HEADER);
     call.look_at(&parts.headers);
     Response::from_parts(parts, Body::new(Watched { body, call }))
 }

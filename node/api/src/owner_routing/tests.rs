@@ -41,7 +41,12 @@ impl Peers for Seen {
 const THERE: Owner = Owner::There(NodeId(2));
 
 fn search(seen: &Seen) -> OwnerSearch<'_> {
-    OwnerSearch::begin(seen, ShardId(0), Caller::of(&Request::new(())))
+    OwnerSearch::begin(
+        seen,
+        Box::leak(Box::default()),
+        ShardId(0),
+        Caller::of(&Request::new(())),
+    )
 }
 
 fn unavailable() -> Result<(), Refusal> {
@@ -128,11 +133,21 @@ async fn a_relayed_call_is_never_relayed_again_nor_kept_waiting() {
     let begun = Instant::now();
     for owner in [THERE, Owner::Unknown] {
         let seen = Seen::of(&[owner]);
-        let mut search = OwnerSearch::begin(&seen, ShardId(0), Caller::of(&request));
+        let mut search = OwnerSearch::begin(
+            &seen,
+            Box::leak(Box::default()),
+            ShardId(0),
+            Caller::of(&request),
+        );
         assert!(search.way().await.err().unwrap().retryable());
     }
     let seen = Seen::of(&[Owner::Here]);
-    let mut search = OwnerSearch::begin(&seen, ShardId(0), Caller::of(&request));
+    let mut search = OwnerSearch::begin(
+        &seen,
+        Box::leak(Box::default()),
+        ShardId(0),
+        Caller::of(&request),
+    );
     assert!(matches!(search.way().await, Ok(Way::Here)));
     assert_eq!(
         search.settled(unavailable()).await,
@@ -151,4 +166,29 @@ async fn a_try_that_waited_is_repeated_for_a_new_owner_only() {
         tokio::time::advance(RETRY_WINDOW).await;
         assert_eq!(search.settled(unavailable()).await.is_none(), is_repeated);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn overload_and_an_empty_budget_send_nothing_again() {
+    let seen = Seen::of(&[THERE]);
+    let mut search = search(&seen);
+    assert!(search.way().await.is_ok());
+    let overloaded = Refusal::overloaded(Duration::from_secs(1));
+    let relayed = Refusal::of_status(&overloaded.clone().into()).unwrap();
+    assert_eq!(
+        search.settled::<()>(Err(relayed)).await,
+        Some(Err(overloaded))
+    );
+    while search.retries.withdraw() {}
+    assert_eq!(search.settled(unavailable()).await, Some(unavailable()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_silent_owner_is_left_when_another_has_taken_over() {
+    let seen = Seen::of(&[THERE, THERE, Owner::Unknown, Owner::Here]);
+    let (mut search, begun) = (search(&seen), Instant::now());
+    assert!(search.way().await.is_ok());
+    let tried = search.unless_deposed::<()>(std::future::pending()).await;
+    assert_eq!(search.settled(tried).await, None);
+    assert!(begun.elapsed() < Duration::from_secs(2));
 }

@@ -4,6 +4,7 @@ use super::ConsolePage;
 use super::event_window::EventWindow;
 use super::sessions::link;
 use crate::Topic;
+use crate::heavy_work::heavy;
 use crate::html::code::{block, diff, line_counts};
 use crate::html::format::{person, time};
 use crate::html::widgets::{action, heading};
@@ -123,6 +124,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
     let digest = pending.plan.as_ref().map(|it| it.digest.as_str());
     let here = url_of(session, pending);
     let pin = digest.unwrap_or("none");
+    let plan = heavy(|| plan(pending)).await;
     let conflicts = super::conflicts::warning(viewer, id).await;
     let body = html! {
         div { small { (session.project) " / " (link(session)) } h1 { "Approve this call?" } }
@@ -133,7 +135,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
                     p { b { "The files changed after this call was first shown. " } "It has not run, and earlier approvals no longer count." }
                 }
                 (conflicts)
-                (plan(pending))
+                (plan)
                 @if session.task_state.is_empty() {
                     p { "It runs on the machine of " b { (person(access.driver(&session.owner))) } "." }
                 } @else { p { "It runs on a worker." } }

@@ -3,6 +3,7 @@
 use super::ConsolePage;
 use super::event_window::EventWindow;
 use super::sessions::link;
+use crate::heavy_work::heavy;
 use crate::html::code::{diff, line_counts};
 use crate::html::widgets::{card, field};
 use crate::problem::Fetched;
@@ -13,12 +14,25 @@ use aiex_contract::{Content, Event, FileChange};
 use aiex_display::one_line;
 use aiex_proto::v1;
 use maud::{Markup, html};
+use moka::sync::Cache;
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 const EVENTS: usize = 2000;
 /// Of the patches on one page of a task's diff.
 const PAGE_BYTES: usize = 128 << 10;
 const PAGE_FILES: usize = 300;
+const DIFFS_BYTES_MAX: u64 = 16 << 20;
+const DIFF_KEPT_FOR: std::time::Duration = std::time::Duration::from_secs(300);
+
+/// By the hashes of both texts, so only who has read them finds one. A live page needs its diffs again and again.
+static DIFFS: LazyLock<Cache<[Option<blake3::Hash>; 2], String>> = LazyLock::new(|| {
+    Cache::builder()
+        .max_capacity(DIFFS_BYTES_MAX)
+        .weigher(|key, it: &String| u32::try_from(size_of_val(key) + it.len()).unwrap_or(u32::MAX))
+        .time_to_idle(DIFF_KEPT_FOR)
+        .build()
+});
 
 pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<ConsolePage> {
     let wanted: u32 = url.number("turn");
@@ -37,22 +51,24 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
     let list: Markup = html! { ul.links { @for path in files.keys() {
         li { a href=(url.with("file", path)) { code { (one_line(path)) } } }
     } } };
-    let body = html! {
-        div { small { (link(&window.summary)) } h1 { "Changes" } }
-        form.filters { (field(url, "Only this turn", "turn", "number")) button type="submit" { "Show" } }
-        @if window.before > 0 && !window.events.iter().any(|it| is_first(&it.event)) {
-            p { "Only changes after event " (window.before) " are included. " a href=(url.with("at", window.before)) { "Earlier changes" } }
-        }
-        @if let Some((path, runs)) = shown {
-            div.work {
-                div.stack { @for hunks in runs.iter().map(hunks) {
-                    div.call { p.title { code { (one_line(path)) } " " (line_counts(&hunks)) } (diff(path, &hunks)) }
-                } }
-                (card("Files", list))
+    let body = || {
+        html! {
+            div { small { (link(&window.summary)) } h1 { "Changes" } }
+            form.filters { (field(url, "Only this turn", "turn", "number")) button type="submit" { "Show" } }
+            @if window.before > 0 && !window.events.iter().any(|it| is_first(&it.event)) {
+                p { "Only changes after event " (window.before) " are included. " a href=(url.with("at", window.before)) { "Earlier changes" } }
             }
-        } @else { p.card { "No file was changed in this part of the session." } }
+            @if let Some((path, runs)) = shown {
+                div.work {
+                    div.stack { @for hunks in runs.iter().map(hunks) {
+                        div.call { p.title { code { (one_line(path)) } " " (line_counts(&hunks)) } (diff(path, &hunks)) }
+                    } }
+                    (card("Files", list))
+                }
+            } @else { p.card { "No file was changed in this part of the session." } }
+        }
     };
-    Ok(ConsolePage::new("Changes", body))
+    Ok(ConsolePage::new("Changes", heavy(body).await))
 }
 
 /// From the trees, so with binary files, modes and the commits of others.
@@ -92,21 +108,23 @@ async fn of_task(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Option<Con
         bytes += it.hunks.len();
         bytes - it.hunks.len() < PAGE_BYTES
     }));
-    let body = html! {
-        div { small { (link(&session)) } h1 { "Changes in " (crate::html::format::counted(files.len(), "file")) } }
-        @if first > 0 { p { a href=(url.with("file", "")) { "From the first file" } } }
-        @for it in &shown {
-            details.call open {
-                summary { code { (one_line(&it.path)) } " " small { (one_line(&it.change)) } @if !it.hunks.is_empty() { " " (line_counts(&it.hunks)) } }
-                @if !it.hunks.is_empty() { (diff(&it.path, &it.hunks)) }
+    let body = || {
+        html! {
+            div { small { (link(&session)) } h1 { "Changes in " (crate::html::format::counted(files.len(), "file")) } }
+            @if first > 0 { p { a href=(url.with("file", "")) { "From the first file" } } }
+            @for it in &shown {
+                details.call open {
+                    summary { code { (one_line(&it.path)) } " " small { (one_line(&it.change)) } @if !it.hunks.is_empty() { " " (line_counts(&it.hunks)) } }
+                    @if !it.hunks.is_empty() { (diff(&it.path, &it.hunks)) }
+                }
+            }
+            div.row {
+                @if let Some(next) = files.get(first + shown.len()) { a.button.primary href=(url.with("file", &next.path)) { "Next files" } }
+                a.button href={ "/console/sessions/" (id) } { "Back to the task" }
             }
         }
-        div.row {
-            @if let Some(next) = files.get(first + shown.len()) { a.button.primary href=(url.with("file", &next.path)) { "Next files" } }
-            a.button href={ "/console/sessions/" (id) } { "Back to the task" }
-        }
     };
-    Ok(Some(ConsolePage::new("Changes", body)))
+    Ok(Some(ConsolePage::new("Changes", heavy(body).await)))
 }
 
 /// Changes that follow one another are joined, unless somebody else edited the file between them. Turn 0 means all.
@@ -130,10 +148,13 @@ pub(super) fn by_file(window: &EventWindow, wanted: u32) -> BTreeMap<&str, Vec<F
 /// A unified diff without the two lines that name the file.
 pub(super) fn hunks(change: &FileChange) -> String {
     let [before, after] = [&change.before, &change.after].map(|it| it.as_ref().map(Content::shown));
-    aiex_session::line_diff("", before.as_deref(), after.as_deref())
-        .unified
-        .splitn(3, '\n')
-        .nth(2)
-        .unwrap_or_default()
-        .to_owned()
+    let key = [&before, &after].map(|it| it.as_ref().map(|it| blake3::hash(it.as_bytes())));
+    DIFFS.get_with(key, || {
+        aiex_session::line_diff("", before.as_deref(), after.as_deref())
+            .unified
+            .splitn(3, '\n')
+            .nth(2)
+            .unwrap_or_default()
+            .to_owned()
+    })
 }

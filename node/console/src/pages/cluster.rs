@@ -71,7 +71,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage>
                 )))
             }
         }
-        @if viewer.may("cluster.operate") { (maintenance()) }
+        @if viewer.may("cluster.operate") { (tolerance_warnings(&cluster)) (maintenance()) }
     };
     Ok(ConsolePage::new("Cluster", body).live(&[Topic::Cluster]))
 }
@@ -188,6 +188,15 @@ fn lines(metrics: &v1::ShowMetricsReply, id: &str, unit: &str, lines: &[PlotLine
 
 pub(super) fn silent_nodes(metrics: &v1::ShowMetricsReply) -> Markup {
     html! { @if !metrics.silent_nodes.is_empty() { small { "Without " (metrics.silent_nodes.join(", ")) ", which did not answer." } } }
+}
+
+fn tolerance_warnings(cluster: &v1::ClusterStatus) -> Markup {
+    let warnings = cluster.nodes.iter().filter_map(|it| match &*it.state {
+        "draining" => cluster.stop_warning(&it.node_id),
+        "leaving" => cluster.removal_warning(&it.node_id),
+        _ => None,
+    });
+    html! { @for it in warnings { p.notice role="status" { "Warning: " (it) "." } } }
 }
 
 /// The node is typed, not picked, so that a slip of the hand does nothing.

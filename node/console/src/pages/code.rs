@@ -2,6 +2,7 @@
 
 use super::ConsolePage;
 use super::sessions::link;
+use crate::heavy_work::heavy;
 use crate::html::code::{block, is_elixir};
 use crate::html::format::{counted, time};
 use crate::html::widgets::{card, cells, field, heading, table};
@@ -59,6 +60,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
     code.modules
         .retain(|it| is_within(&it.name, url.get("within")));
     code.modules.sort_by_key(|it| Reverse(it.lines));
+    let picture = heavy(|| picture(&code, url)).await;
     let modules = code.modules.iter().take(ROWS_MAX).map(|it| {
         cells![
             html! { a href=(url.with("q", &it.name)) { (it.name) } },
@@ -78,7 +80,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
         @if url.get("q").is_empty() {
             (card("Dependencies", html! {
                 @if !url.get("within").is_empty() { p { "Only " code { (url.get("within")) "*" } ". " a href=(url.with("within", "")) { "Show all" } } }
-                (picture(&code, url))
+                (picture)
             }))
             div.two {
                 (card(&counted(code.modules.len(), "module"), table(

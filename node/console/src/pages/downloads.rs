@@ -2,6 +2,7 @@
 
 use super::event_window::recorded;
 use super::{changes, spend, usage};
+use crate::heavy_work::heavy;
 use crate::problem::{Fetched, PageError};
 use crate::routes::PageUrl;
 use crate::viewer::Viewer;
@@ -70,9 +71,14 @@ async fn event(viewer: &Viewer, id: &str, seq: &str) -> Fetched<String> {
         {
             Event::ToolCallFinished {
                 output, changes, ..
-            } => changes.iter().fold(output.shown(), |text, it| {
-                text + "\n\n" + &it.path + "\n" + &changes::hunks(it)
-            }),
+            } => {
+                heavy(|| {
+                    changes.iter().fold(output.shown(), |text, it| {
+                        text + "\n\n" + &it.path + "\n" + &changes::hunks(it)
+                    })
+                })
+                .await
+            }
             Event::ModelReplied { content, .. } => text_of(&content),
             Event::TurnStarted { task, .. } => task.asked(),
             other => format!("{:#}", serde_json::json!(other)),

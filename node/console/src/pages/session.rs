@@ -4,6 +4,7 @@ use super::ConsolePage;
 use super::event_window::EventWindow;
 use super::timeline::{step_cost, timeline};
 use super::{approvals, changes, conflicts, sessions, task};
+use crate::heavy_work::heavy;
 use crate::html::format::{counted, number, percent, person};
 use crate::html::widgets::{action, card, select};
 use crate::live::Follows;
@@ -23,7 +24,8 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
     let window = EventWindow::read(viewer, id, at, EVENTS, |_| false).await?;
     let session = &window.summary;
     let (pending, access) = window.pending();
-    let (entries, before) = timeline(&window);
+    let plans = pending.iter().map(approvals::plan);
+    let ((entries, before), plans) = heavy(|| (timeline(&window), Vec::from_iter(plans))).await;
     let title = sessions::title(session);
     let is_in_turn = at == 0 && ["running", "waiting"].contains(&&*session.state);
     let drives = viewer.may("session.write") && access.driver(&session.owner) == viewer.me.user;
@@ -50,8 +52,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
                 @if before > 0 { p { a href={ (url.with("at", before)) "#end" } { "Earlier events" } } }
                 ol.talk id="talk" { (entries) }
                 @if at > 0 { p { "Shown up to event " (number(at)) ". " a href={ (url.with("at", "")) "#end" } { "Go to the latest" } } }
-                @for call in pending.iter().filter(|_| at == 0) {
-                    @let plan = approvals::plan(call);
+                @for (call, plan) in pending.iter().zip(&plans).filter(|_| at == 0) {
                     div.notice.stack {
                         h2 { "Waiting for approval" }
                         @if let Some(open) = &call.approval { (approvals::terms(open)) }

@@ -21,6 +21,10 @@ async fn a_restart_keeps_events_results_and_summaries() {
     let before = node.store.read(session(1), 0, 100).await.unwrap();
     let mut listed = node.store.list().await.unwrap();
     let mut shown = node.store.summaries().await.unwrap();
+    node.store
+        .set_unfinished(session(2), Some(7))
+        .await
+        .unwrap();
     node.stop().await;
 
     let node = Node::start(dir.path()).await;
@@ -31,6 +35,9 @@ async fn a_restart_keeps_events_results_and_summaries() {
         repeated: true,
     };
     assert_eq!(node.store.append(second).await, Ok(repeated));
+    assert_eq!(node.store.unfinished().await, Ok(vec![(session(2), 7)]));
+    node.store.set_unfinished(session(2), None).await.unwrap();
+    assert_eq!(node.store.unfinished().await, Ok(Vec::new()));
     let mut listed_after = node.store.list().await.unwrap();
     let mut shown_after = node.store.summaries().await.unwrap();
     listed.sort();

@@ -32,6 +32,7 @@ struct Plan {
     owner: Option<u64>,
     /// Nobody tells this node that it lost its claim.
     deaf: bool,
+    unfinished: Vec<(SessionId, i64)>,
 }
 
 pub(in crate::tests) struct FaultyStore {
@@ -192,6 +193,15 @@ impl EventStore for FaultyStore {
         snapshot: Vec<u8>,
     ) -> StoreFuture<'_, ()> {
         self.kept.save_snapshot(session, head, snapshot)
+    }
+
+    fn set_unfinished(&self, session: SessionId, since: Option<i64>) -> StoreFuture<'_, ()> {
+        self.plan.lock().unwrap().unfinished = Vec::from_iter(since.map(|it| (session, it)));
+        Box::pin(async { Ok(()) })
+    }
+
+    fn unfinished(&self) -> StoreFuture<'_, Vec<(SessionId, i64)>> {
+        Box::pin(async { Ok(self.plan.lock().unwrap().unfinished.clone()) })
     }
 
     fn list(&self) -> StoreFuture<'_, Vec<(SessionId, Seq)>> {
