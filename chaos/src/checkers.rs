@@ -8,6 +8,7 @@ mod budgets;
 mod convergence;
 mod coverage;
 mod event_streams;
+mod governance;
 #[cfg(test)]
 mod history_builder;
 mod linearizability;
@@ -84,6 +85,7 @@ pub(crate) fn judge(history: &History, terms: &Terms) -> Verdict {
         ("owners", owners::check(history)),
         ("turns", turns::check(history)),
         ("workers", background_tasks::check(history)),
+        ("governance", governance::check(history)),
         ("refusals", refusals::check(history)),
         ("endings", process_exits::check(history)),
         ("convergence", convergence::check(history, terms)),

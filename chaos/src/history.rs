@@ -32,6 +32,7 @@ pub(crate) enum Record {
     Turn(Turn),
     BackgroundTask(BackgroundTask),
     Charged(Charged),
+    Governance(Governance),
     Ended(Ended),
     Settled(Settled),
     Bite(Bite),
@@ -164,6 +165,22 @@ pub(crate) struct Charged {
     pub(crate) uncertain: u64,
 }
 
+/// What an administrator was acknowledged during the faults, and what the healed cluster has.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Governance {
+    /// Versions with their sources.
+    pub(crate) policies_set: Vec<(u32, String)>,
+    pub(crate) policies_read: Vec<(u32, String)>,
+    pub(crate) policies_audited: Vec<u32>,
+    /// Versions of the cluster's key.
+    pub(crate) keys_begun: Vec<u32>,
+    pub(crate) keys_left: Vec<u32>,
+    pub(crate) audit_failure: Option<String>,
+    pub(crate) compactions: usize,
+    /// The events of each tool call, with the digest of the plan that they name.
+    pub(crate) calls: BTreeMap<String, Vec<(String, String)>>,
+}
+
 /// A node's process ended by itself, or said that it panicked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Ended {
@@ -215,6 +232,7 @@ pub(crate) struct History {
     pub(crate) turns: Vec<Turn>,
     pub(crate) background_tasks: Vec<BackgroundTask>,
     pub(crate) charged: Vec<Charged>,
+    pub(crate) governance: Vec<Governance>,
     pub(crate) ended: Vec<Ended>,
     pub(crate) settled: Vec<Settled>,
     pub(crate) bites: Vec<Bite>,
@@ -234,6 +252,7 @@ impl History {
             Record::Turn(item) => self.turns.push(item),
             Record::BackgroundTask(item) => self.background_tasks.push(item),
             Record::Charged(item) => self.charged.push(item),
+            Record::Governance(item) => self.governance.push(item),
             Record::Ended(item) => self.ended.push(item),
             Record::Settled(item) => self.settled.push(item),
             Record::Bite(item) => self.bites.push(item),

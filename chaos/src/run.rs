@@ -10,7 +10,7 @@ use crate::report::Report;
 use crate::scenario::{FOLLOWERS, Scenario, Work};
 use crate::tasks::{Crowd, Role};
 use crate::workloads::calls::{self, Caller};
-use crate::workloads::{Shift, Visitor, background_tasks, turns};
+use crate::workloads::{Shift, Visitor, background_tasks, governance, turns};
 use anyhow::{Context, Result, bail};
 use fault_driver::Felt;
 use std::path::{Path, PathBuf};
@@ -81,7 +81,14 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
         disks: order.disks.clone(),
         folder: order.folder.clone(),
         binaries: order.binaries.clone(),
-        config: TELEMETRY.to_owned() + &turns::node_config() + background_tasks::NODE_CONFIG,
+        config: TELEMETRY.to_owned()
+            + &turns::node_config()
+            + background_tasks::NODE_CONFIG
+            + if order.scenario.work == Work::Governance {
+                governance::NODE_CONFIG
+            } else {
+                ""
+            },
     })?;
     let token = wait_for_token(&cluster)?;
     let founder = Cluster::address(0);
@@ -102,13 +109,14 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
     run.wait_until_whole().context("the cluster did not form")?;
     let count = match order.scenario.work {
         Work::Notes => SESSIONS,
-        Work::Turns | Work::Calls | Work::Workers => 0,
+        Work::Turns | Work::Calls | Work::Workers | Work::Governance => 0,
     };
     let make = cluster_probe::create_sessions(run.lookout.client(0), count);
     run.grounds = runtime.block_on(make)?;
     match order.scenario.work {
         Work::Notes => run.disturb_notes(&token)?,
-        Work::Turns => run.disturb_turns(&token)?,
+        Work::Turns => run.disturb_turns(&token, turns::script())?,
+        Work::Governance => run.disturb_governance(&token)?,
         Work::Calls => run.disturb_calls(&token)?,
         Work::Workers => run.disturb_workers(&token)?,
     }
@@ -201,6 +209,39 @@ impl Run<'_> {
         let charged = self.runtime.block_on(charged)?;
         self.recorder.record(Record::Charged(charged));
         self.runtime.block_on(provider.stop());
+        Ok(())
+    }
+
+    fn disturb_governance(&mut self, token: &str) -> Result<()> {
+        let (runtime, addresses, shift) = (
+            self.runtime,
+            self.cluster.addresses(0),
+            Shift::begin(Vec::new(), self.recorder.clone()),
+        );
+        let client = runtime.block_on(cluster_probe::reach(&addresses, token, WHOLE_LIMIT))?;
+        let script = governance::script(
+            self.order.scenario.faults[0].1 * usize::try_from(self.order.factor)?,
+        )?;
+        let mut done = std::thread::scope(|scope| {
+            let administrator =
+                scope.spawn(|| runtime.block_on(governance::administer(&client, &shift)));
+            let disturbed = self.disturb_turns(token, script);
+            shift.end();
+            disturbed.and(
+                administrator
+                    .join()
+                    .ok()
+                    .context("the administrator panicked"),
+            )
+        })?;
+        governance::read_back(&mut done, runtime, &client, &self.grounds.sessions)?;
+        let home = &self.order.disks;
+        let auditor = aiex_tests::CommandLine::new(home, home, None)?
+            .with_aiex(&self.order.binaries.join("aiex"))
+            .with_endpoint(Some(&addresses))
+            .with_token(Some(token));
+        done.audit_failure = governance::audit_failure(auditor, home)?;
+        self.recorder.record(Record::Governance(done));
         Ok(())
     }
 

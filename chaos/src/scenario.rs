@@ -32,6 +32,8 @@ pub(crate) enum Work {
     Calls,
     /// A task on workers, which are paused again and again; faults by the schedule.
     Workers,
+    /// As `Turns`, with compactions, retries of model calls, new policies and key rotations.
+    Governance,
 }
 
 /// Every scenario, as `make chaos` runs them.
@@ -141,6 +143,15 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
         notes: 0,
         work: Work::Workers,
     },
+    Scenario {
+        name: "governance",
+        about: "owners die in turns with approvals, compactions and retries, while policies and keys change",
+        nodes: 3,
+        seconds: 240,
+        faults: &[(Class::Kill, 4)],
+        notes: 0,
+        work: Work::Governance,
+    },
 ];
 
 impl Scenario {
@@ -155,7 +166,7 @@ impl Scenario {
             notes: self.notes * factor,
             followers: match self.work {
                 Work::Notes => FOLLOWERS as usize,
-                Work::Turns | Work::Calls | Work::Workers => 0,
+                Work::Turns | Work::Calls | Work::Workers | Work::Governance => 0,
             },
             replicas: 3,
             served_us_max: SERVED_US_MAX,

@@ -154,8 +154,12 @@ impl Run<'_> {
 
     /// Lets an agent do one turn after the other and kills the owner of its session in the middle of each, at as many
     /// points as kills are demanded.
-    pub(super) fn disturb_turns(&mut self, token: &str) -> Result<()> {
-        let provider = self.runtime.block_on(turns::provider())?;
+    pub(super) fn disturb_turns(
+        &mut self,
+        token: &str,
+        script: aiex_scripted_provider::Script,
+    ) -> Result<()> {
+        let provider = self.runtime.block_on(turns::provider(script))?;
         let home = self.order.disks.clone();
         let project = mix_project(&home, "shop")?;
         let recorder = self.recorder.clone();

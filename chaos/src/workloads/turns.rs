@@ -6,7 +6,7 @@ use crate::history::{
 };
 use crate::recorder::Recorder;
 use crate::virtual_network;
-use aiex_scripted_provider::ScriptedProvider;
+use aiex_scripted_provider::{Script, ScriptedProvider};
 use aiex_tests::edits::{self, EDITS};
 use aiex_tests::{CommandLine, read_lines};
 use anyhow::{Context, Result, ensure};
@@ -40,11 +40,14 @@ pub(crate) fn node_config() -> String {
 ///
 /// # Errors
 /// When the port is taken.
-pub(crate) async fn provider() -> Result<ScriptedProvider> {
+pub(crate) async fn provider(script: Script) -> Result<ScriptedProvider> {
     let address = SocketAddr::from((virtual_network::CLIENT, PROVIDER_PORT));
+    Ok(ScriptedProvider::bind(script, address).await?)
+}
+
+pub(crate) fn script() -> Script {
     // too large to stand in the event itself
-    let head = format!("# {}\n", "x".repeat(2 * INLINE_BYTES_MAX));
-    Ok(ScriptedProvider::bind(edits::script(&head), address).await?)
+    edits::script(&format!("# {}\n", "x".repeat(2 * INLINE_BYTES_MAX)))
 }
 
 /// A person with a project, in front of a cluster.

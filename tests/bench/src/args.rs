@@ -145,7 +145,7 @@ pub(crate) enum Measurement {
     Append,
     /// Loading a long session
     Resume,
-    /// Steps and turns of long sessions, lists among many, and 200 sessions at work on three nodes
+    /// Steps and turns of long sessions, and lists among many
     Turns,
     /// The chat on a terminal: first paint, keys beside a stream, a long session, memory
     Chat,
@@ -167,6 +167,10 @@ pub(crate) enum Measurement {
     Retrieval,
     /// Three nodes beside three of etcd and of NATS
     Cluster,
+    /// Three times the saturating load, beside etcd; and twenty people on the heaviest pages
+    Overload,
+    /// 200 sessions at work on three nodes, beside those of --earlier
+    Working,
     /// Appends that are sent again and again
     Repeats,
     /// Three nodes with 1 GB become five and three again, under writes
@@ -217,6 +221,8 @@ impl fmt::Display for Measurement {
             Self::Index => "index",
             Self::Retrieval => "retrieval",
             Self::Cluster => "cluster",
+            Self::Overload => "overload",
+            Self::Working => "working",
             Self::Repeats => "repeats",
             Self::Resize => "resize",
             Self::Restore => "restore",

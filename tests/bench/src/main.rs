@@ -149,6 +149,8 @@ fn run(measurement: Measurement, bench: &Bench, report: &mut Report) -> anyhow::
         Measurement::Index => indexing::measure(bench, report),
         Measurement::Retrieval => retrieval::measure(bench, report),
         Measurement::Cluster => cluster::measure(bench, report),
+        Measurement::Overload => cluster::overload::measure(bench, report),
+        Measurement::Working => turns::measure_working(bench, report),
         Measurement::Repeats => cluster::measure_repeats(bench, report),
         Measurement::Resize => cluster::measure_resize(bench, report),
         Measurement::Restore => cluster::measure_restore(bench, report),

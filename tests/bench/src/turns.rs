@@ -3,8 +3,8 @@
 //! The provider and the executors cost the nodes what real ones would, and do no work themselves.
 
 mod many_sessions;
-mod provider;
-mod worker;
+pub(crate) mod provider;
+pub(crate) mod worker;
 
 use crate::Bench;
 use crate::cluster::aiex::{Aiex, create_session};
@@ -47,10 +47,35 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> 
         .context("large prompts")?;
         many_sessions::lists(&mut start("lists").await?, report)
             .await
-            .context("lists")?;
-        many_sessions::at_work(&mut start("at-work").await?, report)
-            .await
-            .context("sessions at work")
+            .context("lists")
+    })
+}
+
+pub(crate) fn measure_working(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+    let settings = provider::start()?;
+    tokio::runtime::Runtime::new()?.block_on(async {
+        let cores = many_sessions::at_work(
+            &mut Aiex::configured(&bench.binaries, &bench.folder("at-work")?, &settings).await?,
+            report,
+        )
+        .await?;
+        if let Some(earlier) = &bench.earlier {
+            let mut aiex =
+                Aiex::configured(earlier, &bench.folder("at-work-earlier")?, &settings).await?;
+            let before = many_sessions::at_work(&mut aiex, &mut Report::new(String::new()))
+                .await
+                .context("the last release")?;
+            report.add(
+                Line::new(
+                    AREA,
+                    "a working session against the last release",
+                    cores / before,
+                    "×",
+                )
+                .goal(Goal::at_most(0.6)),
+            );
+        }
+        Ok(())
     })
 }
 

@@ -32,8 +32,8 @@ pub(crate) struct Aiex {
     nodes: NodeSettings,
     members: Members,
     /// By member.
-    addresses: Vec<String>,
-    token: String,
+    pub(super) addresses: Vec<String>,
+    pub(super) token: String,
     /// The session of the first client.
     first: Uuid,
     /// Numbers the notes of the run, so that none counts as a repeat of another.
@@ -349,6 +349,18 @@ impl Cluster for Aiex {
         };
         client.drain_node(request).await?;
         Ok(())
+    }
+
+    async fn terms(&self) -> anyhow::Result<u64> {
+        Ok(self
+            .any()
+            .await?
+            .list_shards(ListShardsRequest {})
+            .await?
+            .shards
+            .iter()
+            .map(|it| it.term)
+            .sum())
     }
 
     fn members(&mut self) -> &mut Members {

@@ -61,6 +61,11 @@ pub(crate) trait Cluster {
     /// Lets a member hand over what it leads and lead nothing more, or takes that back.
     async fn drain(&self, member: usize, on: bool) -> anyhow::Result<()>;
 
+    /// The sum of the Raft terms of all groups, which each election raises.
+    async fn terms(&self) -> anyhow::Result<u64> {
+        anyhow::bail!("this system does not tell its terms")
+    }
+
     fn members(&mut self) -> &mut Members;
 }
 

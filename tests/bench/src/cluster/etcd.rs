@@ -148,6 +148,16 @@ impl Cluster for Etcd {
         Ok(())
     }
 
+    async fn terms(&self) -> anyhow::Result<u64> {
+        statuses(&self.endpoints)
+            .await
+            .iter()
+            .flatten()
+            .map(|it| it.raft_term)
+            .max()
+            .context("no member answers")
+    }
+
     fn members(&mut self) -> &mut Members {
         &mut self.members
     }

@@ -63,7 +63,7 @@ pub(super) async fn lists(aiex: &mut Aiex, report: &mut Report) -> anyhow::Resul
     Ok(())
 }
 
-pub(super) async fn at_work(aiex: &mut Aiex, report: &mut Report) -> anyhow::Result<()> {
+pub(super) async fn at_work(aiex: &mut Aiex, report: &mut Report) -> anyhow::Result<f64> {
     let mut clients = Vec::new();
     for _ in 0..WORKING {
         clients.push(aiex.any().await?);
@@ -112,5 +112,5 @@ pub(super) async fn at_work(aiex: &mut Aiex, report: &mut Report) -> anyhow::Res
         )
         .note(note),
     );
-    Ok(())
+    Ok(cores)
 }

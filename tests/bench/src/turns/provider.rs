@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// What an order begins with; "read", "edit" or "stop" follows.
-pub(super) const ORDER: &str = "NEXT:";
+pub(crate) const ORDER: &str = "NEXT:";
 /// A slow answer has so many deltas, with this pause before each.
 const DELTAS: usize = 400;
 const PAUSE: Duration = Duration::from_millis(25);
@@ -16,7 +16,7 @@ const REQUEST_BYTES_MAX: u64 = 8 << 20;
 static CALLS: AtomicU64 = AtomicU64::new(0);
 
 /// Serves until the program ends; gives the nodes' settings for it.
-pub(super) fn start() -> anyhow::Result<String> {
+pub(crate) fn start() -> anyhow::Result<String> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {

@@ -11,30 +11,33 @@ use std::time::{Duration, Instant};
 use uuid::Uuid;
 
 /// Routes: one that answers at once, and one that takes ten seconds.
-pub(super) const QUICK: &str = "quick";
-pub(super) const SLOW: &str = "slow";
+pub(crate) const QUICK: &str = "quick";
+pub(crate) const SLOW: &str = "slow";
 
 /// What a turn does.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Work {
+pub(crate) enum Work {
     Reads(usize),
     Edit,
     Undo,
 }
 
-pub(super) struct Worker {
+pub(crate) struct Worker {
     stream: SessionStream,
     reads_left: usize,
     output_bytes: usize,
     /// The longest time in which nothing of a turn arrived.
-    pub(super) longest_pause: Duration,
+    pub(crate) longest_pause: Duration,
     /// Of the last model call.
-    pub(super) prompt_tokens: u64,
+    pub(crate) prompt_tokens: u64,
+    pub(crate) workspace_id: String,
+    /// Of an edited file, before and after.
+    pub(crate) texts: [String; 2],
 }
 
 impl Worker {
     /// Returns once the session is open.
-    pub(super) async fn attach(client: &Client, session: Uuid, head: u64) -> anyhow::Result<Self> {
+    pub(crate) async fn attach(client: &Client, session: Uuid, head: u64) -> anyhow::Result<Self> {
         let open = OpenSession {
             executor: Some(Executor::default()),
             ..OpenSession::new(session.to_string(), head)
@@ -47,14 +50,16 @@ impl Worker {
             output_bytes: 0,
             longest_pause: Duration::ZERO,
             prompt_tokens: 0,
+            workspace_id: String::new(),
+            texts: ["old", "new"].map(str::to_owned),
         })
     }
 
-    pub(super) const fn head(&self) -> u64 {
+    pub(crate) const fn head(&self) -> u64 {
         self.stream.last_seq()
     }
 
-    pub(super) fn begin(&mut self, model: &str, work: Work, output_bytes: usize) {
+    pub(crate) fn begin(&mut self, model: &str, work: Work, output_bytes: usize) {
         let ask = |order| {
             Task::ask(format!(
                 "What does the cart do with part {}? {ORDER}{order}",
@@ -71,12 +76,12 @@ impl Worker {
             request_id: Uuid::now_v7().to_string(),
             task_json: json!(task).to_string(),
             model: model.to_owned(),
-            workspace_id: String::new(),
+            workspace_id: self.workspace_id.clone(),
         });
     }
 
     /// A whole turn; fails unless it is completed.
-    pub(super) async fn turn(
+    pub(crate) async fn turn(
         &mut self,
         model: &str,
         work: Work,
@@ -87,7 +92,7 @@ impl Worker {
         Ok(())
     }
 
-    pub(super) async fn steps(&mut self, count: usize) -> anyhow::Result<()> {
+    pub(crate) async fn steps(&mut self, count: usize) -> anyhow::Result<()> {
         for _ in 0..count {
             ensure!(self.step().await?, "the turn ended early");
         }
@@ -144,10 +149,10 @@ impl Worker {
         }
         output += ORDER;
         output += if self.reads_left > 1 { "read" } else { "stop" };
-        let changes = Vec::from_iter(
-            (call.name != "read_file")
-                .then(|| json!({"path": "lib/a.ex", "before": "old", "after": "new"})),
-        );
+        let changes =
+            Vec::from_iter((call.name != "read_file").then(
+                || json!({"path": "lib/a.ex", "before": self.texts[0], "after": self.texts[1]}),
+            ));
         let outcome = json!({"status": "ok", "output": output, "accesses": [], "changes": changes});
         self.stream.tool_result(ToolResult {
             call_id: call.call_id,
