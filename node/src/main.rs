@@ -104,6 +104,7 @@ fn run(config: Config, args: &Args) -> anyhow::Result<()> {
         .thread_name("aiex-raft")
         .on_thread_park(allocator::give_back)
         .build()?;
+    tasks::wake_idle_threads(raft.handle(), runtime.handle().clone());
     let ended = runtime.block_on(async {
         let mut signals = shutdown::StopSignals::listen()?;
         let hangups = signal(SignalKind::hangup())?;

@@ -12,6 +12,7 @@ use aiex_telemetry::LogFilter;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use tokio::net::TcpListener;
+use tokio::runtime::Handle;
 use tokio::signal::unix::Signal;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, interval_at};
@@ -35,6 +36,21 @@ pub(crate) fn operations_port(
     stopping: CancellationToken,
 ) -> JoinHandle<Result<(), aiex_api::Error>> {
     tokio::spawn(aiex_api::serve_operations(listener, operations, stopping))
+}
+
+/// Wakes the idle threads of `runtime`, which give memory back only on their way to sleep. Owner: `ticking`. Ends: with it.
+pub(crate) fn wake_idle_threads(ticking: &Handle, runtime: Handle) {
+    const EVERY: Duration = Duration::from_secs(4);
+    // so that the next task needs another thread
+    const HOLD: Duration = Duration::from_millis(1);
+    ticking.spawn(async move {
+        loop {
+            tokio::time::sleep(EVERY).await;
+            for _ in 0..runtime.metrics().num_workers() {
+                runtime.spawn(async { std::thread::sleep(HOLD) });
+            }
+        }
+    });
 }
 
 /// Calls the node ready once it has its data. Owner: the services. Ends: then, or with the node.
