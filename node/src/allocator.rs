@@ -14,6 +14,9 @@ static ALLOCATOR: SamplingAllocator<MiMalloc> = SamplingAllocator(MiMalloc);
 /// How often a thread looks for pages that it does not need.
 const GIVE_BACK_EVERY: Duration = Duration::from_secs(10);
 
+/// A thread of the blocking pool keeps its pages until it ends, and they take periodic work in turns.
+pub(crate) const IDLE_THREAD_KEPT: Duration = Duration::from_secs(1);
+
 thread_local! {
     static GAVE_BACK: Cell<Option<Instant>> = const { Cell::new(None) };
 }

@@ -95,6 +95,7 @@ fn run(config: Config, args: &Args) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .thread_name("aiex-node")
+        .thread_keep_alive(allocator::IDLE_THREAD_KEPT)
         .on_thread_park(allocator::give_back)
         .build()?;
     // Heartbeats, votes and gossip never wait behind the work of clients (ADR 0044).
@@ -102,9 +103,11 @@ fn run(config: Config, args: &Args) -> anyhow::Result<()> {
         .worker_threads(runtime.metrics().num_workers())
         .enable_all()
         .thread_name("aiex-raft")
+        .thread_keep_alive(allocator::IDLE_THREAD_KEPT)
         .on_thread_park(allocator::give_back)
         .build()?;
     tasks::wake_idle_threads(raft.handle(), runtime.handle().clone());
+    tasks::wake_idle_threads(runtime.handle(), raft.handle().clone());
     let ended = runtime.block_on(async {
         let mut signals = shutdown::StopSignals::listen()?;
         let hangups = signal(SignalKind::hangup())?;
