@@ -171,21 +171,23 @@ class Drills(TestCase):
           AIEX_TOKEN=$token aiex --endpoint 127.0.0.1:7400 list nodes""")
         self.assertEqual(shown.count(".plain.svc"), 3)
 
-        def test_overload(self) -> None:
+    def test_overload(self) -> None:
         # a program whose requests never end
-        head = f"POST /aiex.v1.Sessions/List HTTP/1.1\r\nauthorization: Bearer {os.environ['AIEX_TOKEN']}\r\ncontent-length: 5\r\n\r\n"
+        head = f"POST /aiex.v1.Sessions/List HTTP/1.1\r\nauthorization: Bearer {os.environ['AIEX_TOKEN']}\r\ncontent-length: 5\r\n"
         with ExitStack() as calls:
-            def call() -> None:
-                calls.enter_context(socket.create_connection(("aiex-0.aiex-peers.aiex.svc", 7400), 10)).sendall(head.encode())
+            def fires_after(count: int) -> bool:
+                for _ in range(count):
+                    call = calls.enter_context(socket.create_connection(("aiex-0.aiex-peers.aiex.svc", 7400), 10))
+                    call.sendall(f"{head}content-type: application/grpc\r\n\r\n".encode())
+                return fires("AiexOverloaded")
 
-            for _ in range(256):
-                call()
-            wait_until("the alert fires", lambda: call() or fires("AiexOverloaded"))
+            self.assertFalse(fires_after(256))
+            wait_until("the alert fires", lambda: fires_after(1))
             self.assertIn("healthy", manual("runbooks/overloaded", "Find the cause"))
             new_session()
         wait_until("it ends", lambda: not fires("AiexOverloaded"))
 
-def test_paused_moves(self) -> None:
+    def test_paused_moves(self) -> None:
         with alert("AiexMovesPaused", "aiex set cluster --moves off"):
             manual("runbooks/moves-paused", "Let them go on")
 
