@@ -35,7 +35,7 @@ pub(super) async fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
             .join("\n")
     });
     worker.turn(QUICK, Work::Edit, 0).await?;
-    tokio::time::sleep(SETTLING).await;
+    tokio::time::sleep_until(tokio::time::Instant::now() + SETTLING).await;
     let (driver, terms, address) = (
         aiex.connect(1, Calls::PerWrite).await?,
         aiex.terms().await?,
@@ -57,7 +57,7 @@ pub(super) async fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
             stream.read_to_string(&mut text).await?;
             ensure!(text.contains(sign), "{page}: {text:.200}");
             times.push(asked.elapsed().as_secs_f64());
-            tokio::time::sleep(READING).await;
+            tokio::time::sleep_until(tokio::time::Instant::now() + READING).await;
         }
         Ok(times)
     }));

@@ -47,7 +47,7 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
 async fn beside_turns(bench: &Bench, report: &mut Report) -> Result<()> {
     let mut aiex =
         Aiex::configured(&bench.binaries, &bench.folder(AREA)?, &provider::start()?).await?;
-    tokio::time::sleep(SETTLING).await;
+    tokio::time::sleep_until(tokio::time::Instant::now() + SETTLING).await;
     let (client, driver) = (
         &aiex.any().await?,
         aiex.connect(CLIENTS, Calls::PerWrite).await?,
@@ -181,7 +181,7 @@ async fn flood(
                 )
             });
         }
-        tokio::time::sleep(Duration::from_millis(5)).await;
+        tokio::time::sleep_until(tokio::time::Instant::now() + Duration::from_millis(5)).await;
         while let Some(is_done) = under_way.try_join_next() {
             completed += u64::from(is_done?);
         }
@@ -195,7 +195,7 @@ pub(super) async fn latency(driver: &Arc<dyn Driver>, time: Duration) -> Result<
         Trickle::start(vec![Arc::clone(driver)]),
         Distribution::new()?,
     );
-    tokio::time::sleep(time).await;
+    tokio::time::sleep_until(tokio::time::Instant::now() + time).await;
     for write in trickle.finish().await? {
         write
             .error
