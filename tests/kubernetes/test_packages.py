@@ -7,6 +7,7 @@ from tempfile import TemporaryDirectory
 from unittest import TestCase
 
 from shell import ROOT, run
+from test_installation import InstallScript, LibraryVersions  # unittest runs these with this module
 
 VERSION = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
 
@@ -30,13 +31,14 @@ class Packages(TestCase):
         home = self.enterContext(TemporaryDirectory())
         run(f"install -s -D -t {home}/programs {self.programs}/aiex{{,-node}}; packaging/release {home}/programs {home}/release")
         said = run("""cd ~/release; sha256sum --check SHA256SUMS; dpkg-deb --contents *.deb
-          cd; rm -r programs; mkdir .local package; unset "${!XDG_@}"; PATH=~/.local/bin:$PATH
-          tar -xf release/*-linux-gnu.tar.gz -C .local --strip-components 1
+          cd; rm -r programs; mkdir package; unset "${!XDG_@}"; PATH=~/.local/bin:$PATH
+          sh release/install.sh release; cat release/*-requirements.txt
           tar -xOf release/*-hex.tar contents.tar.gz | tar -xz -C package
           mix new shop; cd shop; sed -i 's|# {:dep_from_hexpm.*|{:aiex, path: "../package", runtime: false}|' mix.exs
           trap 'aiex stop local' EXIT
           mix ai.explain Shop; aiex version --check""", HOME=home, LANG="C.UTF-8")
-        for words in ("lib/shop.ex:", "are compatible", "./usr/bin/aiex-node", "man1/aiex.1.gz", "completions/aiex"):
+        for words in ("lib/shop.ex:", "are compatible", "./usr/bin/aiex-node", "man1/aiex.1.gz", "completions/aiex",
+                      "install.sh: OK", "aiex-node needs GLIBC"):
             self.assertIn(words, said)
         bill = json.loads(Path(home, f"release/aiex-{VERSION}.cdx.json").read_text())
         self.assertLessEqual({"librocksdb-sys", "libc6"}, {part["name"] for part in bill["components"]})
