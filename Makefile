@@ -32,7 +32,7 @@ REFACTORINGS ?= 100
 
 .PHONY: help setup build check fix test test-slow demo bench bench-elixir chaos chaos-long real-model upgrade docs
 .PHONY: test-turns test-workers test-verdicts test-approvals test-kills bench-release kubernetes test-kubernetes image release screens advisories
-.PHONY: install shipped check-platforms console-pictures console-assets test-keycloak coverage
+.PHONY: install shipped check-platforms console-pictures console-assets test-keycloak test-images coverage
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -67,7 +67,7 @@ check: ## all formatters, linters and type checkers; changes no file
 	cargo fmt --all --check
 	tests/setup check cargo clippy --workspace --all-targets --locked -- -D warnings
 	@tests/source_times after $(CARGO_TARGET_DIR)
-	shellcheck $$(grep -ls '^#!.*bash' packaging/* tests/{kubernetes,coverage,installers}/*) tests/{setup,suite,platforms,installed_programs} \
+	shellcheck $$(grep -ls '^#!.*sh$$' packaging/* tests/{kubernetes,coverage,installers}/*) tests/{setup,suite,platforms,installed_programs} \
 		cli/tools/src/executor/commands/*.sh packaging/ci/* tests/console/with_clock node/console/assets/renew .ci/run
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
 	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs tests/session/editors/hosted.mjs
@@ -143,6 +143,11 @@ test-kubernetes: ## workers and every alert and runbook, on real pods; ONLY=WORD
 	@$(KUBE) AIEX_EARLIER=$(AIEX_CACHE)/earlier/debug WORKER_ELIXIR=$(AIEX_CACHE)/elixirs/1.19 \
 		tests/kubernetes/run $(CARGO_TARGET_DIR)/debug \
 		env PYTHONPATH=tests/kubernetes python3 -m unittest -vf $(if $(ONLY),-k $(ONLY)) test_pods test_workers test_drills
+
+test-images: ## build both Containerfiles on a stand-in base and run a task, as root; BUILT=DIR takes programs from there
+	@tests/setup images
+	$(if $(BUILT),,tests/setup build cargo build --locked --workspace --bins --examples)
+	AIEX_PROGRAMS="$(or $(BUILT),$(CARGO_TARGET_DIR)/debug)" PYTHONPATH=tests/kubernetes python3 -B -m unittest -v test_images
 
 image: shipped ## the container image as an archive, without an engine
 	@tests/setup chart
