@@ -1,5 +1,5 @@
-# On a tag vVERSION: runs `make release`, pushes the image to ghcr.io/OWNER/REPOSITORY:VERSION and
-# publishes the files as a GitHub release. It does not run the tests: tag a commit that passed them.
+# On a tag vVERSION: runs `make release` on x86-64 and arm64, pushes the x86-64 image to ghcr.io/OWNER/REPOSITORY:VERSION
+# and publishes the files as a GitHub release. It does not run the tests: tag a commit that passed them.
 name: Release
 
 on:
@@ -19,7 +19,12 @@ jobs:
   # Runs the build scripts of dependencies, so its token is read-only. It restores no cache, so
   # nothing from an earlier run can end up in a release.
   build:
-    runs-on: ubuntu-24.04
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    # Debian 12, the oldest supported system: programs may need the glibc that they were linked with.
+    container: rust:1.95-bookworm
     timeout-minutes: 180
     permissions:
       contents: read
@@ -36,15 +41,21 @@ jobs:
             exit 1
           fi
 
-      - uses: ./.github/actions/prepare-runner
-
       - name: Build the release
-        run: make release DIST="$RUNNER_TEMP/dist"
+        run: |
+          git config --global --add safe.directory "$PWD"
+          rustup toolchain install --no-self-update
+          make release DIST="$PWD/target/dist"
+
+      - name: Install it and check the library versions that it needs
+        run: |
+          sh target/dist/install.sh target/dist target/installed
+          packaging/library_versions --check target/installed/bin/*
 
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
-          name: dist
-          path: ${{ runner.temp }}/dist
+          name: dist-${{ runner.arch }}
+          path: target/dist
           if-no-files-found: error
           retention-days: 7
 
@@ -57,7 +68,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
-          name: dist
+          name: dist-X64
 
       - name: Push the image
         env:
@@ -80,7 +91,17 @@ jobs:
     steps:
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
-          name: dist
+          name: dist-X64
+
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
+        with:
+          name: dist-ARM64
+          path: ${{ runner.temp }}/arm64
+
+      - name: Add the packages for arm64
+        run: |
+          cp "$RUNNER_TEMP"/arm64/{*-aarch64-*,*_arm64.deb} .
+          grep -e -aarch64- -e _arm64.deb "$RUNNER_TEMP/arm64/SHA256SUMS" >> SHA256SUMS
 
       - name: Publish the GitHub release
         env:

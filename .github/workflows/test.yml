@@ -1,4 +1,5 @@
-# Runs `.ci/run`. The runner's user is not root, so the tests on real Kubernetes pods are skipped.
+# Runs `.ci/run` on x86-64, `make test` on arm64, and the unit tests and a verified change on macOS.
+# The runner's user is not root, so the tests on real Kubernetes pods are skipped.
 name: Test
 
 on:
@@ -27,20 +28,6 @@ jobs:
           persist-credentials: false
 
       - uses: ./.github/actions/prepare-runner
-
-      # Ubuntu 24.04 restricts user namespaces. The AppArmor profile in docs/sandbox.md exempts only
-      # bubblewrap, and the tests also run `unshare`, so this disposable machine lifts the restriction.
-      - name: Allow unprivileged user namespaces
-        run: |
-          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-          unshare --map-root-user --net --mount true
-
-      # Without micromamba, the suites would skip Elixir 1.18 and 1.19.
-      - name: Install micromamba
-        run: |
-          "$CONDA/bin/conda" create --quiet --yes --prefix "$RUNNER_TEMP/micromamba" \
-            --override-channels --channel conda-forge micromamba=2.9.0
-          sudo ln -s "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/micromamba
 
       - name: Cache downloaded crates
         uses: actions/cache@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
@@ -84,3 +71,56 @@ jobs:
       - name: Report disk usage
         if: ${{ !cancelled() }}
         run: df -h "$HOME"
+
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 120
+    env:
+      CARGO_INCREMENTAL: "0"
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+
+      - uses: ./.github/actions/prepare-runner
+
+      - run: make test
+
+  # Not `make test`, whose set-up needs bubblewrap, unshare and apt-get.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+
+      - name: Install Rust and Elixir
+        run: |
+          rustup toolchain install --no-self-update
+          brew install elixir
+
+      - name: Install Aiex
+        id: install
+        run: |
+          make install
+          echo "$HOME/.local/bin" >> "$GITHUB_PATH"
+
+      - name: Make a verified change in the Seatbelt sandbox
+        working-directory: ${{ runner.temp }}
+        run: |
+          mix new shop
+          cd shop
+          git init
+          aiex refactor code rename-function Shop.hello/0 greet --yes
+          grep 'def greet' lib/shop.ex
+          aiex undo --yes
+          grep 'def hello' lib/shop.ex
+          aiex stop local
+
+      - name: Run the unit tests
+        if: ${{ !cancelled() && steps.install.outcome == 'success' }}
+        run: |
+          export AIEX_CORPUS=$RUNNER_TEMP/elixir CARGO_TARGET_DIR=$HOME/.cache/aiex/target
+          git clone --depth 1 --branch v1.14.0 https://github.com/elixir-lang/elixir "$AIEX_CORPUS"
+          cargo test --release --workspace --exclude aiex-bench --exclude aiex-chaos --lib --locked --no-fail-fast

@@ -1,0 +1,48 @@
+# What takes too long for every push: the long tests, the comparison with the last release, and the Containerfiles.
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  make:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test-long, bench-release]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    env:
+      CARGO_INCREMENTAL: "0"
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+          # Earlier releases are built from the history.
+          fetch-depth: 0
+
+      - uses: ./.github/actions/prepare-runner
+
+      - run: make ${{ matrix.target }}
+
+  # On the real base images, which `make test-images` replaces with a stand-in.
+  images:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+
+      - name: Build and start both images
+        run: |
+          docker build -f packaging/Containerfile -t localhost/aiex .
+          docker build --build-arg AIEX=localhost/aiex -t localhost/aiex-worker - < packaging/Containerfile.worker
+          docker run --rm localhost/aiex --version
+          docker run --rm localhost/aiex-worker --version
+          docker run --rm --entrypoint mix localhost/aiex-worker help hex
