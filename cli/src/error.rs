@@ -173,6 +173,7 @@ impl From<aiex_checkpoints::Error> for Error {
             Cause::TooLarge { .. } => ErrorCode::LimitReached,
             Cause::Untrusted { .. } => ErrorCode::Conflict,
             Cause::Damaged { .. } => ErrorCode::Internal,
+            Cause::Newer { .. } => ErrorCode::Conflict,
         };
         Self::refused(code, error.to_string(), error.hint())
     }

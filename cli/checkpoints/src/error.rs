@@ -10,6 +10,8 @@ pub enum Error {
     Io { path: PathBuf, source: io::Error },
     #[error("{} is damaged", path.display())]
     Damaged { path: PathBuf },
+    #[error("{} was written by a newer version of aiex", path.display())]
+    Newer { path: PathBuf },
     #[error("the received files were refused: {path:?} {reason}")]
     Untrusted { path: PathBuf, reason: &'static str },
     #[error("there is no checkpoint {0}")]
@@ -35,6 +37,7 @@ impl Error {
             Self::Untrusted { .. } => {
                 "nothing was written; `aiex show session` has the changes as text"
             }
+            Self::Newer { .. } => "upgrade aiex",
             Self::NotFound(_) => "see: aiex list checkpoints",
             Self::NoTree => "without --whole-tree, only the session's own edits are reverted",
             Self::BadTag(_) => {

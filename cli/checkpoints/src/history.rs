@@ -3,7 +3,8 @@
 use crate::authors::{Authors, Evidence};
 use crate::error::{AtPath as _, Error};
 use crate::ignored_files::Overwritten;
-use crate::object_store::{ObjectId, Objects, replace};
+use crate::object_store::{ObjectId, Objects};
+use crate::records;
 use crate::restore::restore;
 use crate::retention::Retention;
 use crate::scan::scan;
@@ -20,6 +21,7 @@ use std::path::{Path, PathBuf};
 const TAG_BYTES_MAX: usize = 64;
 const PRUNE_EVERY_MS: i64 = 60 * 60 * 1_000;
 const OBJECTS: &str = "objects";
+const DELTAS: &str = "deltas";
 const RECORDS: &str = "records";
 const STAT_CACHE: &str = "stat-cache";
 /// Names the contents of the latest plan.
@@ -76,7 +78,7 @@ impl<'a> Checkpoints<'a> {
     /// Waits for the store; makes it when it is new.
     pub fn open(config: &'a Config, now_unix_ms: i64) -> Result<Self, Error> {
         let store = &config.store;
-        for directory in [OBJECTS, RECORDS] {
+        for directory in [OBJECTS, DELTAS, RECORDS] {
             DirBuilder::new()
                 .recursive(true)
                 .mode(0o700)
@@ -87,7 +89,7 @@ impl<'a> Checkpoints<'a> {
         lock.lock().at(store)?;
         Ok(Self {
             config,
-            objects: Objects::new(store.join(OBJECTS)),
+            objects: Objects::new(store.join(OBJECTS), store.join(DELTAS)),
             now_unix_ms,
             _lock: lock,
         })
@@ -253,7 +255,18 @@ impl<'a> Checkpoints<'a> {
     ) -> Result<ObjectId, Error> {
         let path = self.config.store.join(STAT_CACHE);
         let mut cache = StatCache::load(&path, self.now_unix_ms);
-        let id = scan(self.config, &mut self.objects, &mut cache, also, paths)?;
+        let folder = self.config.store.join(RECORDS);
+        let newest =
+            || records::read(&folder.join(records::numbers(&folder).ok()?.pop()?.to_string())).ok();
+        let earlier = || also.or_else(|| Some(newest()?.tree()));
+        let id = scan(
+            self.config,
+            &mut self.objects,
+            &mut cache,
+            also,
+            paths,
+            &earlier,
+        )?;
         cache.save(&path).map(|()| id)
     }
 
@@ -297,13 +310,7 @@ impl<'a> Checkpoints<'a> {
     }
 
     fn numbers(&self) -> Result<Vec<u64>, Error> {
-        let records = self.config.store.join(RECORDS);
-        let entries = fs::read_dir(&records).at(&records)?.flatten();
-        let mut numbers: Vec<u64> = entries
-            .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
-            .collect();
-        numbers.sort_unstable();
-        Ok(numbers)
+        records::numbers(&self.config.store.join(RECORDS))
     }
 
     fn record(&self, number: u64) -> PathBuf {
@@ -311,13 +318,11 @@ impl<'a> Checkpoints<'a> {
     }
 
     fn read(&self, number: u64) -> Result<Checkpoint, Error> {
-        let path = self.record(number);
-        serde_json::from_slice(&fs::read(&path).at(&path)?).map_err(|_| Error::Damaged { path })
+        records::read(&self.record(number))
     }
 
     pub(crate) fn write(&self, checkpoint: Checkpoint) -> Result<Checkpoint, Error> {
-        let path = self.record(checkpoint.number);
-        replace(&path, &serde_json::to_vec(&checkpoint).at(&path)?).map(|()| checkpoint)
+        records::write(&self.record(checkpoint.number), &checkpoint).map(|()| checkpoint)
     }
 
     fn remove(&self, number: u64) -> Result<(), Error> {

@@ -4,6 +4,7 @@
 //! Blocking; processes that share a store take turns.
 
 mod authors;
+mod deltas;
 mod described_change;
 mod draft;
 mod error;
@@ -11,6 +12,7 @@ mod history;
 mod ignored_files;
 mod object_store;
 mod packs;
+mod records;
 mod restore;
 mod retention;
 mod scan;

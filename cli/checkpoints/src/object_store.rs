@@ -1,5 +1,6 @@
 //! Bytes under their BLAKE3 hash, a file each. An object gets its name only when it is whole on the disk.
 
+use crate::deltas::{DELTA_FROM_BYTES, Deltas};
 use crate::error::{AtPath as _, Error};
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
@@ -38,6 +39,7 @@ impl TryFrom<String> for ObjectId {
 #[derive(Debug)]
 pub(crate) struct Objects {
     dir: PathBuf,
+    pub(crate) deltas: Deltas,
     /// Written and not yet committed.
     staged: HashSet<ObjectId>,
     /// Nothing reads the store after a crash, so objects get their names at once.
@@ -45,8 +47,9 @@ pub(crate) struct Objects {
 }
 
 impl Objects {
-    pub(crate) fn new(dir: PathBuf) -> Self {
+    pub(crate) fn new(dir: PathBuf, deltas: PathBuf) -> Self {
         Self {
+            deltas: Deltas(deltas),
             dir,
             staged: HashSet::new(),
             is_temporary: false,
@@ -57,9 +60,39 @@ impl Objects {
         self.dir.join(String::from(id))
     }
 
+    /// The length of a committed content.
+    pub(crate) fn length(&self, id: ObjectId) -> std::io::Result<u64> {
+        self.path(id)
+            .metadata()
+            .map(|it| it.len())
+            .or_else(|error| self.deltas.header(id).map(|it| it.1).map_err(|_| error))
+    }
+
+    pub(crate) fn is_whole(&self, id: ObjectId) -> bool {
+        self.staged.contains(&id) || self.path(id).exists()
+    }
+
     pub(crate) fn put(&mut self, bytes: &[u8]) -> Result<ObjectId, Error> {
+        self.put_after(bytes, |_| None)
+    }
+
+    /// As [`Self::put`], for a file that may have had the content `earlier`.
+    pub(crate) fn put_after(
+        &mut self,
+        bytes: &[u8],
+        earlier: impl FnOnce(&Self) -> Option<ObjectId>,
+    ) -> Result<ObjectId, Error> {
         let id = ObjectId::of(bytes);
-        if !self.staged.contains(&id) && !self.path(id).exists() {
+        if !self.is_whole(id) {
+            if bytes.len() >= DELTA_FROM_BYTES
+                && !self.is_temporary
+                && (self.deltas.has(id)
+                    || earlier(self).map_or(Ok(false), |it| {
+                        self.deltas.put(id, bytes, it, &self.path(it))
+                    })?)
+            {
+                return Ok(id);
+            }
             let path = if self.is_temporary {
                 self.path(id)
             } else {
@@ -96,7 +129,10 @@ impl Objects {
         } else {
             self.path(id)
         };
-        let bytes = fs::read(&path).at(&path)?;
+        let bytes = match fs::read(&path).at(&path) {
+            Err(_) if self.deltas.path(id).exists() => return self.deltas.get(id),
+            read => read?,
+        };
         (blake3::hash(&bytes) == id.0)
             .then_some(bytes)
             .ok_or(Error::Damaged { path })
@@ -110,7 +146,7 @@ impl Objects {
                 fs::remove_file(entry.path()).at(&entry.path())?;
             }
         }
-        Ok(())
+        self.deltas.retain(live)
     }
 
     fn staged_path(&self, id: ObjectId) -> PathBuf {

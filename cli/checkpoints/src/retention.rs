@@ -87,8 +87,16 @@ impl ReachableObjects<'_> {
     }
 
     fn object(&mut self, id: ObjectId) {
-        if self.live.insert(id) {
-            self.bytes += self.objects.path(id).metadata().map_or(0, |it| it.len());
+        if !self.live.insert(id) {
+            return;
+        }
+        let (objects, deltas) = (self.objects, &self.objects.deltas);
+        let size = |path: std::path::PathBuf| path.metadata().map(|it| it.len());
+        if let Ok(bytes) = size(objects.path(id)) {
+            self.bytes += bytes;
+        } else if let Ok((base, _)) = deltas.header(id) {
+            self.bytes += size(deltas.path(id)).unwrap_or(0);
+            self.object(base);
         }
     }
 }

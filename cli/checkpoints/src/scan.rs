@@ -1,5 +1,6 @@
 //! Stores the working tree as it is. It is listed first and read afterwards, so that one past a limit costs little.
 
+use crate::draft::Draft;
 use crate::error::{AtPath as _, Error};
 use crate::history::Config;
 use crate::object_store::{ObjectId, Objects};
@@ -21,6 +22,8 @@ pub(crate) const FILE_BYTES_MAX: u64 = 16 << 20;
 /// No restore may change these.
 pub(crate) const NEVER_KEPT: [&str; 2] = [".git", ".aiex.toml"];
 
+type ContentBefore<'a> = &'a mut dyn FnMut(&Objects, &Path) -> Option<ObjectId>;
+
 enum Found {
     File(Metadata),
     Symlink,
@@ -29,13 +32,14 @@ enum Found {
 }
 
 /// Gives the id of the tree. What `also` has, and `paths`, are taken even where they do not belong to the project: they
-/// are about to be written.
+/// are about to be written. Large files are stored as their difference to those of the tree `earlier`.
 pub(crate) fn scan(
     config: &Config,
     objects: &mut Objects,
     cache: &mut StatCache,
     also: Option<ObjectId>,
     paths: &BTreeSet<PathBuf>,
+    earlier: &dyn Fn() -> Option<ObjectId>,
 ) -> Result<ObjectId, Error> {
     let mut lister = Lister {
         config,
@@ -50,7 +54,16 @@ pub(crate) fn scan(
         bytes: 0,
     };
     let found = lister.list(&config.root, Some(&Directory::top(&config.root)), also)?;
-    let id = store(objects, cache, &config.root, found)?;
+    let mut opened = None;
+    let mut content_before = |objects: &Objects, path: &Path| {
+        let tree = opened
+            .get_or_insert_with(|| Draft::of(objects, earlier()?).ok())
+            .as_mut()?;
+        tree.get(objects, path.strip_prefix(&config.root).ok()?)
+            .ok()??
+            .content()
+    };
+    let id = store(objects, cache, &config.root, found, &mut content_before)?;
     objects.commit().map(|()| id)
 }
 
@@ -140,6 +153,7 @@ fn store(
     cache: &mut StatCache,
     directory: &Path,
     found: Vec<(OsString, Found)>,
+    before: ContentBefore<'_>,
 ) -> Result<ObjectId, Error> {
     let mode = |metadata: &Metadata| metadata.mode() & 0o7777;
     let mut entries = Entries::new();
@@ -154,12 +168,14 @@ fn store(
             }),
             Found::Directory(metadata, inside) => Some(TreeEntry::Directory {
                 mode: mode(&metadata),
-                entries: store(objects, cache, &path, inside)?,
+                entries: store(objects, cache, &path, inside, before)?,
             }),
             Found::File(metadata) => {
-                store_file(objects, cache, &path, &metadata)?.map(|content| TreeEntry::File {
-                    mode: mode(&metadata),
-                    content,
+                store_file(objects, cache, &path, &metadata, before)?.map(|content| {
+                    TreeEntry::File {
+                        mode: mode(&metadata),
+                        content,
+                    }
                 })
             }
         };
@@ -173,6 +189,7 @@ fn store_file(
     cache: &mut StatCache,
     path: &Path,
     metadata: &Metadata,
+    before: ContentBefore<'_>,
 ) -> Result<Option<ObjectId>, Error> {
     if let Some(id) = cache.get(metadata) {
         return Ok(Some(id));
@@ -191,8 +208,11 @@ fn store_file(
     {
         return Ok(None);
     }
-    let id = objects.put(&bytes)?;
-    cache.insert(metadata, id);
+    let id = objects.put_after(&bytes, |objects| before(objects, path))?;
+    // `aiex` before 0.4.0 shares the cache, and takes what it names for whole
+    if objects.is_whole(id) {
+        cache.insert(metadata, id);
+    }
     Ok(Some(id))
 }
 

@@ -194,7 +194,7 @@ impl Checkpoints<'_> {
             }
             entries += 1;
             if let Some(content) = entry.content() {
-                bytes += self.objects.path(content).metadata().at(path)?.len();
+                bytes += self.objects.length(content).at(path)?;
             }
             if entries > ENTRIES_MAX {
                 return Err(Error::TooLarge {

@@ -1,5 +1,6 @@
 //! A real directory with its store, and single cases; `fidelity` and `whose_work` have the random histories.
 
+mod deltas;
 mod fidelity;
 mod ignored_files;
 mod merges;

@@ -288,8 +288,8 @@ mod tests {
         };
         let table = Refactoring::ALL.map(row).concat();
         assert!(
-            include_str!("../../../docs/cli.md").contains(&table),
-            "docs/cli.md should have:\n{table}"
+            include_str!("../../../docs/refactorings.md").contains(&table),
+            "docs/refactorings.md should have:\n{table}"
         );
     }
 }
