@@ -14,6 +14,7 @@ mod history_builder;
 mod linearizability;
 mod owners;
 mod process_exits;
+mod publication;
 mod refusals;
 mod session_heads;
 mod turns;
@@ -86,6 +87,7 @@ pub(crate) fn judge(history: &History, terms: &Terms) -> Verdict {
         ("turns", turns::check(history)),
         ("workers", background_tasks::check(history)),
         ("governance", governance::check(history)),
+        ("publication", publication::check(history)),
         ("refusals", refusals::check(history)),
         ("endings", process_exits::check(history)),
         ("convergence", convergence::check(history, terms)),

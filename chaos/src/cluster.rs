@@ -61,15 +61,15 @@ struct Node {
 }
 
 impl Cluster {
-    /// Builds the network and starts the first node, which founds the cluster.
+    /// Starts the first node, which founds the cluster.
     ///
     /// # Errors
     /// When a tool is missing or a node cannot be started.
-    pub(crate) fn start(setup: Setup) -> Result<Self> {
+    pub(crate) fn start(switch: Switch, setup: Setup) -> Result<Self> {
         write_secret(&setup.folder.join(SECRET))?;
         std::fs::write(setup.folder.join(CONFIG), &setup.config)?;
         let mut cluster = Self {
-            switch: Switch::build(setup.nodes)?,
+            switch,
             interposer: Interposer::compile(&setup.folder)?,
             nodes: Vec::new(),
             founded: false,

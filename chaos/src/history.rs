@@ -31,6 +31,7 @@ pub(crate) enum Record {
     Claim(Claim),
     Turn(Turn),
     BackgroundTask(BackgroundTask),
+    Published(PublishedTask),
     Charged(Charged),
     Governance(Governance),
     Ended(Ended),
@@ -150,6 +151,19 @@ pub(crate) struct BackgroundTask {
     pub(crate) workers: u64,
 }
 
+/// What a task says of itself, then what the forge has of it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PublishedTask {
+    pub(crate) session: String,
+    pub(crate) state: String,
+    pub(crate) commit: String,
+    pub(crate) pull_request: String,
+    pub(crate) commits: Vec<String>,
+    pub(crate) pull_requests: Vec<String>,
+    /// How often its line is in the file on its branch.
+    pub(crate) effects: usize,
+}
+
 /// The calls of a model under the team's limits, as its provider counted them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Charged {
@@ -231,6 +245,7 @@ pub(crate) struct History {
     pub(crate) claims: Vec<Claim>,
     pub(crate) turns: Vec<Turn>,
     pub(crate) background_tasks: Vec<BackgroundTask>,
+    pub(crate) published: Vec<PublishedTask>,
     pub(crate) charged: Vec<Charged>,
     pub(crate) governance: Vec<Governance>,
     pub(crate) ended: Vec<Ended>,
@@ -251,6 +266,7 @@ impl History {
             Record::Claim(item) => self.claims.push(item),
             Record::Turn(item) => self.turns.push(item),
             Record::BackgroundTask(item) => self.background_tasks.push(item),
+            Record::Published(item) => self.published.push(item),
             Record::Charged(item) => self.charged.push(item),
             Record::Governance(item) => self.governance.push(item),
             Record::Ended(item) => self.ended.push(item),

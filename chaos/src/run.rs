@@ -9,7 +9,9 @@ use crate::recorder::Recorder;
 use crate::report::Report;
 use crate::scenario::{FOLLOWERS, Scenario, Work};
 use crate::tasks::{Crowd, Role};
+use crate::virtual_network::Switch;
 use crate::workloads::calls::{self, Caller};
+use crate::workloads::publication::ForgeProject;
 use crate::workloads::{Shift, Visitor, background_tasks, governance, turns};
 use anyhow::{Context, Result, bail};
 use fault_driver::Felt;
@@ -76,20 +78,28 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
     }
     std::fs::create_dir_all(&order.folder)?;
     let recorder = Recorder::begin(&order.folder.join("history.jsonl"))?;
-    let mut cluster = Cluster::start(Setup {
-        nodes: order.scenario.nodes,
-        disks: order.disks.clone(),
-        folder: order.folder.clone(),
-        binaries: order.binaries.clone(),
-        config: TELEMETRY.to_owned()
-            + &turns::node_config()
-            + background_tasks::NODE_CONFIG
-            + if order.scenario.work == Work::Governance {
-                governance::NODE_CONFIG
-            } else {
-                ""
-            },
-    })?;
+    let switch = Switch::build(order.scenario.nodes)?;
+    let forge = (order.scenario.work == Work::Publication)
+        .then(|| ForgeProject::start(&order.disks))
+        .transpose()?;
+    let mut cluster = Cluster::start(
+        switch,
+        Setup {
+            nodes: order.scenario.nodes,
+            disks: order.disks.clone(),
+            folder: order.folder.clone(),
+            binaries: order.binaries.clone(),
+            config: TELEMETRY.to_owned()
+                + &turns::node_config()
+                + background_tasks::NODE_CONFIG
+                + forge.as_ref().map_or("", |it| &it.node_config)
+                + if order.scenario.work == Work::Governance {
+                    governance::NODE_CONFIG
+                } else {
+                    ""
+                },
+        },
+    )?;
     let token = wait_for_token(&cluster)?;
     let founder = Cluster::address(0);
     runtime.block_on(cluster_probe::reach(&founder, &token, WHOLE_LIMIT))?;
@@ -109,7 +119,7 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
     run.wait_until_whole().context("the cluster did not form")?;
     let count = match order.scenario.work {
         Work::Notes => SESSIONS,
-        Work::Turns | Work::Calls | Work::Workers | Work::Governance => 0,
+        Work::Turns | Work::Calls | Work::Workers | Work::Governance | Work::Publication => 0,
     };
     let make = cluster_probe::create_sessions(run.lookout.client(0), count);
     run.grounds = runtime.block_on(make)?;
@@ -117,6 +127,7 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
         Work::Notes => run.disturb_notes(&token)?,
         Work::Turns => run.disturb_turns(&token, turns::script())?,
         Work::Governance => run.disturb_governance(&token)?,
+        Work::Publication => run.disturb_publication(&token, &forge.context("no forge")?)?,
         Work::Calls => run.disturb_calls(&token)?,
         Work::Workers => run.disturb_workers(&token)?,
     }

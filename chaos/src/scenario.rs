@@ -34,6 +34,8 @@ pub(crate) enum Work {
     Workers,
     /// As `Turns`, with compactions, retries of model calls, new policies and key rotations.
     Governance,
+    /// One task after the other; the owner is killed on its way to a pull request.
+    Publication,
 }
 
 /// Every scenario, as `make chaos` runs them.
@@ -152,6 +154,28 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
         notes: 0,
         work: Work::Governance,
     },
+    Scenario {
+        name: "publication",
+        about: "the owner of a task dies at four points on its way to a pull request at Gitea",
+        nodes: 3,
+        seconds: 240,
+        faults: &[(Class::Kill, 4)],
+        notes: 0,
+        work: Work::Publication,
+    },
+    Scenario {
+        name: "short",
+        about: "kills, a pause and a partition, brief enough for CI",
+        nodes: 3,
+        seconds: 25,
+        faults: &[
+            (Class::Kill, 2),
+            (Class::Pause, 1),
+            (Class::MinorityLeader, 1),
+        ],
+        notes: 100,
+        work: Work::Notes,
+    },
 ];
 
 impl Scenario {
@@ -166,7 +190,11 @@ impl Scenario {
             notes: self.notes * factor,
             followers: match self.work {
                 Work::Notes => FOLLOWERS as usize,
-                Work::Turns | Work::Calls | Work::Workers | Work::Governance => 0,
+                Work::Turns
+                | Work::Calls
+                | Work::Workers
+                | Work::Governance
+                | Work::Publication => 0,
             },
             replicas: 3,
             served_us_max: SERVED_US_MAX,

@@ -5,6 +5,7 @@ pub(crate) mod calls;
 pub(crate) mod event_streams;
 pub(crate) mod governance;
 pub(crate) mod notes;
+pub(crate) mod publication;
 pub(crate) mod session_heads;
 pub(crate) mod turns;
 

@@ -8,6 +8,7 @@ use crate::history::{Bite, Ended, Record};
 use crate::injection::strike;
 use crate::schedule::Schedule;
 use crate::seed::Random;
+use crate::workloads::publication::{self, ForgeProject};
 use crate::workloads::turns::{self, Person};
 use aiex_proto::v1::GetSessionRequest;
 use aiex_tests::{CommandLine, mix_project};
@@ -174,6 +175,7 @@ impl Run<'_> {
             let addresses = self.cluster.addresses(number % self.cluster.size());
             let person = Person {
                 terminal: CommandLine::new(&home, &project, None)?
+                    .with_aiex(&self.order.binaries.join("aiex"))
                     .with_endpoint(Some(&addresses))
                     .with_token(Some(token)),
                 project: project.clone(),
@@ -182,6 +184,25 @@ impl Run<'_> {
             let turn = person.turn(number, points, &mut |session| self.kill_owner(session))?;
             self.grounds.sessions.push(turn.session.clone());
             self.recorder.record(Record::Turn(turn));
+            self.heal()?;
+            self.wait_until_healed();
+        }
+        self.runtime.block_on(provider.stop());
+        Ok(())
+    }
+
+    pub(super) fn disturb_publication(&mut self, token: &str, forge: &ForgeProject) -> Result<()> {
+        let provider = self
+            .runtime
+            .block_on(turns::provider(publication::script()))?;
+        let person = CommandLine::new(&self.order.disks, &forge.checkout, None)?
+            .with_aiex(&self.order.binaries.join("aiex"))
+            .with_endpoint(Some(&self.cluster.addresses(0)))
+            .with_token(Some(token));
+        for number in 0..self.order.scenario.faults[0].1 * usize::try_from(self.order.factor)? {
+            let task = forge.task(&person, number, |session| self.kill_owner(session))?;
+            self.grounds.sessions.push(task.session.clone());
+            self.recorder.record(Record::Published(task));
             self.heal()?;
             self.wait_until_healed();
         }
