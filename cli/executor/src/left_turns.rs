@@ -12,7 +12,7 @@ const LEFT_MAX: usize = 100;
 #[derive(Debug)]
 pub(crate) struct TurnMark {
     path: PathBuf,
-    _lock: File,
+    lock: File,
 }
 
 impl TurnMark {
@@ -20,13 +20,16 @@ impl TurnMark {
         create_private_dir(&state.turns_dir())?;
         let path = state.turns_dir().join(session_id);
         let lock = File::create(&path).and_then(|file| file.lock_shared().map(|()| file));
-        let _lock = lock.map_err(|error| Error::file("write", &path, error))?;
-        Ok(Self { path, _lock })
+        let lock = lock.map_err(|error| Error::file("write", &path, error))?;
+        Ok(Self { path, lock })
     }
 
     /// The turn has ended, or was left on purpose.
     pub(crate) fn remove(&self) {
-        let _looked_up_later = fs::remove_file(&self.path);
+        // another process may still work on it
+        if self.lock.try_lock().is_ok() {
+            let _looked_up_later = fs::remove_file(&self.path);
+        }
     }
 }
 
@@ -59,7 +62,9 @@ mod tests {
         let state = ProjectState::open(dir.path()).unwrap();
         let _runs = TurnMark::hold(&state, "runs").unwrap();
         TurnMark::hold(&state, "ended").unwrap().remove();
-        drop(TurnMark::hold(&state, "killed").unwrap());
+        let killed = TurnMark::hold(&state, "killed").unwrap();
+        TurnMark::hold(&state, "killed").unwrap().remove();
+        drop(killed);
         assert_eq!(left_turns(&state), ["killed"]);
         forget_left_turn(&state, "killed");
         assert_eq!(left_turns(&state), [""; 0]);

@@ -35,6 +35,8 @@ pub struct Progress {
     only_shown: bool,
     /// The person wants a change also when it could not be checked.
     allows_unchecked: bool,
+    /// The turn's last check was denied, or ended without a verdict.
+    lacks_last_check: bool,
     /// Verdicts as they were given here: a node of 0.2.0 drops their obstacles.
     own_verdicts: HashMap<String, Verdict>,
     /// Why `run_tests` could not run, if that was the last call.
@@ -94,6 +96,7 @@ impl Progress {
             is_sent: false,
             only_shown: false,
             allows_unchecked: false,
+            lacks_last_check: false,
             own_verdicts: HashMap::new(),
             unrun_tests: None,
             replies: Replies::default(),
@@ -189,8 +192,10 @@ impl Progress {
                 call_id,
                 changes,
                 verdict,
+                status,
                 ..
             } => {
+                self.note_last_check(call_id, status == "ok" || verdict.is_some());
                 self.report.tool_calls += 1;
                 self.report
                     .changed_files
@@ -278,6 +283,19 @@ impl Progress {
         (model, options)
     }
 
+    fn note_last_check(&mut self, call_id: &str, has_run: bool) {
+        let confirms = |call: &ToolUse| {
+            serde_json::from_str(&call.arguments)
+                .is_ok_and(|it: serde_json::Value| it["confirm"] == true)
+        };
+        if self
+            .call(call_id)
+            .is_some_and(|it| it.name == aiex_tool_calls::Verify::NAME && confirms(it))
+        {
+            self.lacks_last_check = !has_run;
+        }
+    }
+
     /// Set when nothing failed, and a command of `--must-pass` has not passed.
     fn unrun_requirement(&self) -> Option<Obstacle> {
         let verdict = self.report.verdict.clone().unwrap_or_default();
@@ -306,7 +324,15 @@ impl Progress {
                 Some(obstacle)
             }
             Some(TurnEnd::Completed) if !self.denied && !self.allows_unchecked => {
-                let obstacle = self.report.verdict.as_ref()?.unfinished()?;
+                let verdict = self.report.verdict.as_ref();
+                let obstacle = verdict.and_then(Verdict::unfinished).or_else(|| {
+                    (self.lacks_last_check && verdict.is_none_or(Verdict::passed)).then(|| {
+                        Obstacle {
+                            cause: "the turn's last check was denied or could not run".to_owned(),
+                            remedy: "run mix test yourself".to_owned(),
+                        }
+                    })
+                })?;
                 let otherwise = if self.report.changed_files.is_empty() {
                     "with --allow-unchecked the change is made without a check"
                 } else {
@@ -376,122 +402,4 @@ pub fn is_about_elixir(verdict: &Verdict) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn read(json: &str) -> Event {
-        let payload = serde_json::from_str(json).expect("json");
-        Event::received(&payload).expect(json)
-    }
-
-    fn started(turn: u32, request: &str) -> Event {
-        read(&format!(
-            r#"{{"type":"turn_started","turn":{turn},"request_id":"{request}","task":{{}},"model":"m","workspace_id":""}}"#
-        ))
-    }
-
-    fn finished(end: &str) -> Event {
-        read(&format!(
-            r#"{{"type":"turn_finished","turn":2,"end":{end}}}"#
-        ))
-    }
-
-    fn tool(status: &str) -> Event {
-        read(&format!(
-            r#"{{"type":"tool_call_finished","turn":2,"call_id":"c","status":"ok","output":{{"inline":""}},"accesses":[],
-                "changes":[{{"path":"lib/a.ex","before":null,"after":{{"inline":"x"}}}}],
-                "verdict":{{"steps":[{{"name":"compile","status":"{status}","detail":"","duration_ms":1}}]}}}}"#
-        ))
-    }
-
-    fn after(events: &[Event]) -> Progress {
-        let mut progress = Progress::new(Follow::Request("r-2".into()));
-        progress.apply(&started(2, "r-2"));
-        for event in events {
-            progress.apply(event);
-        }
-        progress
-    }
-
-    #[test]
-    fn only_the_followed_turn_counts() {
-        let mut progress = Progress::new(Follow::Request("r-2".into()));
-        assert!(!progress.apply(&started(1, "r-1")));
-        assert!(!progress.apply(&finished(r#"{"end":"completed"}"#)));
-        assert!(progress.end().is_none());
-        assert!(progress.apply(&started(2, "r-2")));
-        assert!(progress.apply(&finished(r#"{"end":"completed"}"#)));
-        assert_eq!(progress.ending(), Ending::Done);
-    }
-
-    #[test]
-    fn the_end_decides_the_exit_code() {
-        for (end, exit) in [
-            (r#"{"end":"completed"}"#, Ending::Done),
-            (
-                r#"{"end":"cancelled","reason":"ctrl-c"}"#,
-                Ending::Cancelled,
-            ),
-            (
-                r#"{"end":"limit_reached","limit":"tokens"}"#,
-                Ending::LimitReached,
-            ),
-            (
-                r#"{"end":"failed","code":"verification_failed","message":"","hint":""}"#,
-                Ending::Failed(ErrorCode::VerificationFailed),
-            ),
-            (
-                r#"{"end":"failed","code":"provider_failed","message":"","hint":""}"#,
-                Ending::Failed(ErrorCode::ProviderFailed),
-            ),
-            (
-                r#"{"end":"failed","code":"unavailable","message":"","hint":""}"#,
-                Ending::Failed(ErrorCode::Unavailable),
-            ),
-            (
-                r#"{"end":"failed","code":"moon","message":"","hint":""}"#,
-                Ending::Failed(ErrorCode::Internal),
-            ),
-            (
-                r#"{"end":"evaporated"}"#,
-                Ending::Failed(ErrorCode::Internal),
-            ),
-        ] {
-            assert_eq!(after(&[finished(end)]).ending(), exit, "{end}");
-        }
-    }
-
-    #[test]
-    fn the_last_verdict_counts_and_a_denial_outweighs_it() {
-        let done = finished(r#"{"end":"completed"}"#);
-        assert_eq!(
-            after(&[tool("failed"), done.clone()]).ending(),
-            Ending::VerificationFailed
-        );
-        let repaired = after(&[tool("failed"), tool("passed"), done.clone()]);
-        assert_eq!(repaired.ending(), Ending::Done);
-        assert_eq!(repaired.report().changed_files.len(), 1);
-        assert_eq!(repaired.report().tool_calls, 2);
-        let mut denied = after(&[tool("skipped"), done]);
-        assert_eq!(denied.ending(), Ending::Done);
-        denied.note_denied();
-        assert_eq!(denied.ending(), Ending::Denied);
-    }
-
-    #[test]
-    fn the_latest_turn_starts_afresh() {
-        let mut progress = Progress::new(Follow::Latest);
-        progress.apply(&started(2, "a"));
-        progress.apply(&tool("failed"));
-        progress.apply(&finished(r#"{"end":"completed"}"#));
-        progress.apply(&started(3, "b"));
-        assert!(progress.end().is_none());
-        assert_eq!(
-            progress.report(),
-            &TurnReport {
-                turn: 3,
-                ..TurnReport::default()
-            }
-        );
-    }
-}
+mod tests;

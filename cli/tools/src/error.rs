@@ -230,6 +230,11 @@ impl Error {
             Self::LedgerDamaged { .. } => {
                 "check the disk, then move that file aside; earlier tool calls will not be recognised as already run"
             }
+            Self::Io { source, .. }
+                if source.raw_os_error() == Some(rustix::io::Errno::MFILE.raw_os_error()) =>
+            {
+                "raise the limit of open files with `ulimit -n`, then try again"
+            }
             Self::Io { .. } => "check the disk and the permissions, then try again",
         }
     }
