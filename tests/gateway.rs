@@ -1,6 +1,7 @@
 //! People's own tools ask models through a node: real SDKs, real node, scripted provider.
 
 mod assistants;
+mod aws_role;
 mod bad_input;
 mod budget_subjects;
 mod budgets;
@@ -9,10 +10,12 @@ mod egress_guard;
 mod embeddings;
 mod harness;
 mod open_files;
+mod overload;
 mod priced_fields;
 mod provider_keys;
 mod sdk_matrix;
 mod stops;
 mod streams;
 mod team;
+mod token_calibration;
 mod work_per_call;

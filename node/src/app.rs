@@ -130,14 +130,14 @@ impl App {
             ..Services::new(parts, telemetry.metrics())
         });
         tasks::keep_books(&services);
+        tasks::keep_token_calibration(&services, layout.token_calibration);
         tasks::follow_cluster_secret(&services, shared);
         let app = Self::serve(services, coordinator, ports, telemetry, &config.node)?;
         match is_whole {
             true => app.services.readiness.set(Life::Ready),
             false => tasks::ready_when_whole(&app.services, first_tokens, awaits_copies),
         }
-        tasks::collect_garbage(&app.services);
-        tasks::sweep_workspaces(&app.services, config.workspaces.sweep_every());
+        tasks::clean_up(&app.services, config.workspaces.sweep_every());
         print_addresses(args, &app.addresses);
         Ok(app)
     }

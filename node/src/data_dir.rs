@@ -16,6 +16,8 @@ pub(crate) struct DataDir {
     pub(crate) audit_spool: PathBuf,
     /// The last 14 days of its metrics; may be deleted.
     pub(crate) recent_metrics: PathBuf,
+    /// How models count tokens; may be deleted.
+    pub(crate) token_calibration: PathBuf,
     /// This node's own key for audit checkpoints.
     pub(crate) cosigner_key: PathBuf,
     /// The trees of child workers, and the seed cache; both may be deleted.
@@ -33,6 +35,7 @@ impl DataDir {
             audit_spool: root.join("audit-spool"),
             cosigner_key: root.join("keys").join("cosigner.key"),
             recent_metrics: root.join("recent-metrics.jsonl"),
+            token_calibration: root.join("token-calibration.json"),
             workspaces: root.join("workspaces"),
             model_calls: root.join("model-calls.journal"),
         }

@@ -18,6 +18,7 @@ mod shutdown;
 mod startup_hints;
 mod tasks;
 mod terminal;
+mod token_calibration;
 mod workers;
 
 use args::Args;

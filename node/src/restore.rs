@@ -69,7 +69,7 @@ pub(crate) async fn prepare(
 /// A split gives each part all blobs of its shard; they go before other nodes copy them. Does nothing without a split.
 pub(crate) async fn sort_out_blobs(store: &SessionStore, handle: &Handle) {
     for (shard, _) in handle.table().shards() {
-        tasks::collect_garbage_of(store, shard).await;
+        tasks::collect_garbage_of(store, shard, aiex_journal::GARBAGE_AGE).await;
     }
 }
 

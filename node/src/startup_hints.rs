@@ -59,7 +59,7 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
             return "give this node an empty data directory and --join; it then gets its own id";
         }
         Some(E::DataDirectory(aiex_coordinator::StorageError::Format { .. })) => {
-            return "start the release that wrote it (docs/operations.md), or name another directory with --data-dir";
+            return "start the release that wrote it (docs/upgrading.md), or name another directory with --data-dir";
         }
         Some(E::Backup { .. }) => {
             return "the cluster that was backed up is unaffected; see docs/operations.md for how to restore";

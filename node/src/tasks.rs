@@ -9,6 +9,7 @@ use aiex_api::{Life, Operations, Services};
 use aiex_coordinator::{Owner, ShardId, turn_of_week};
 use aiex_journal::{GARBAGE_AGE, SessionStore};
 use aiex_telemetry::LogFilter;
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use tokio::net::TcpListener;
@@ -82,21 +83,29 @@ pub(crate) fn ready_when_whole(
         }));
 }
 
+/// Starts the removal of unused blobs and project files.
+pub(crate) fn clean_up(services: &Services, sweep_every: Duration) {
+    collect_garbage(services);
+    sweep_workspaces(services, sweep_every);
+}
+
 /// Each shard has its hour of the week in which blobs that no event names are removed.
 const HOURS_OF_WEEK: u64 = 7 * 24;
 /// Time between two looks at the hour.
 const HOUR_LOOK_EVERY: Duration = Duration::from_secs(300);
 
 /// Removes blobs that no event names from the shards that this node owns. Owner: the services. Ends: with the node.
-pub(crate) fn collect_garbage(services: &Services) {
+fn collect_garbage(services: &Services) {
     let (stopping, handle) = (services.stopping.clone(), services.coordinator.clone());
     let store = Arc::clone(&services.journal);
     let collect = async move {
-        let mut done = None;
+        let (mut done, mut readings) = (None, VecDeque::from([SystemTime::now()]));
         // A node that has just started owns nothing yet.
         let mut ticks = interval_at(Instant::now() + HOUR_LOOK_EVERY, HOUR_LOOK_EVERY);
         loop {
             ticks.tick().await;
+            readings.truncate(READINGS_KEPT);
+            readings.push_front(SystemTime::now());
             let hour = turn_of_week(SystemTime::now(), HOURS_OF_WEEK);
             if done.replace(hour) == Some(hour) {
                 continue;
@@ -104,7 +113,8 @@ pub(crate) fn collect_garbage(services: &Services) {
             let due = (0..handle.table().shard_count()).map(ShardId);
             for shard in due.filter(|shard| u64::from(shard.0) % HOURS_OF_WEEK == hour) {
                 if handle.owner(shard) == Owner::Here {
-                    collect_garbage_of(&store, shard).await;
+                    collect_garbage_of(&store, shard, garbage_age(&readings, SystemTime::now()))
+                        .await;
                 }
             }
         }
@@ -117,9 +127,20 @@ pub(crate) fn collect_garbage(services: &Services) {
     });
 }
 
+/// Readings of the clock that span [`GARBAGE_AGE`] of the time that really passed.
+const READINGS_KEPT: usize = (GARBAGE_AGE.as_secs() / HOUR_LOOK_EVERY.as_secs()) as usize;
+
+/// A blob from the time of these readings is young, however the clock has jumped since.
+fn garbage_age(readings: &VecDeque<SystemTime>, now: SystemTime) -> Duration {
+    readings
+        .iter()
+        .filter_map(|it| Some(now.duration_since(*it).ok()? + HOUR_LOOK_EVERY))
+        .fold(GARBAGE_AGE, Duration::max)
+}
+
 /// One turn of [`collect_garbage`]; what fails is left for the next.
-pub(crate) async fn collect_garbage_of(store: &SessionStore, shard: ShardId) {
-    match store.collect_garbage(shard, GARBAGE_AGE).await {
+pub(crate) async fn collect_garbage_of(store: &SessionStore, shard: ShardId, age: Duration) {
+    match store.collect_garbage(shard, age).await {
         Ok(0) => {}
         Ok(blobs) => tracing::info!(%shard, blobs, "removed unreferenced blobs"),
         Err(error) => tracing::warn!(%shard, %error, "could not remove unreferenced blobs"),
@@ -130,7 +151,7 @@ pub(crate) async fn collect_garbage_of(store: &SessionStore, shard: ShardId) {
 const FIRST_SWEEP_AFTER: Duration = Duration::from_secs(60);
 
 /// Drops projects' files that were not used for long. Owner: the services. Ends: with the node.
-pub(crate) fn sweep_workspaces(services: &Services, every: Duration) {
+fn sweep_workspaces(services: &Services, every: Duration) {
     let (stopping, store) = (services.stopping.clone(), Arc::clone(&services.workspaces));
     let sweeping = async move {
         let mut ticks = interval_at(Instant::now() + FIRST_SWEEP_AFTER, every);
@@ -161,6 +182,17 @@ pub(crate) fn keep_books(services: &Arc<Services>) {
             () = budgets.keep_books() => {}
         }
     });
+}
+
+/// Restores the token calibration, and saves it from then on. Owner: the services. Ends: with the node.
+pub(crate) fn keep_token_calibration(services: &Arc<Services>, file: std::path::PathBuf) {
+    crate::token_calibration::restore(services, &file);
+    services
+        .tracker
+        .spawn(crate::token_calibration::keep_saving(
+            Arc::clone(services),
+            file,
+        ));
 }
 
 /// Takes a new secret of the cluster from its file. Owner: the services. Ends: with the node.
@@ -209,4 +241,16 @@ pub(crate) fn reload_log_filter(
             .clone()
             .run_until_cancelled_owned(reloading),
     );
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_jump_of_the_clock_makes_no_blob_old() {
+        let at = |days| SystemTime::UNIX_EPOCH + GARBAGE_AGE * days;
+        assert_eq!(garbage_age(&[at(5), at(9)].into(), at(5)), GARBAGE_AGE);
+        assert!(garbage_age(&[at(8), at(5)].into(), at(8)) > GARBAGE_AGE * 3);
+    }
 }

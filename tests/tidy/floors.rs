@@ -131,6 +131,8 @@ const DOORS: &[(&str, &[&str])] = &[
     ("icu_normalizer", &["aiex-refactorings"]),
     ("icu_properties", &["aiex-refactorings"]),
     ("ratatui", &["aiex"]),
+    ("aws-config", &["aiex-llm"]),
+    ("aws-sigv4", &["aiex-llm"]),
     ("pulldown-cmark", &["aiex", "aiex-console"]),
     ("maud", &["aiex-code-map", "aiex-console"]),
     ("landlock", &["aiex-tools"]),
@@ -179,6 +181,7 @@ const DOORS: &[(&str, &[&str])] = &[
             "aiex-consensus",
             "aiex-proto",
             "aiex-bench",
+            "aiex-tests",
         ],
     ),
     (

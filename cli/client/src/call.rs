@@ -134,7 +134,7 @@ impl Client {
             match self.attempt(&ids, timeout_ms, message.clone(), &call).await {
                 Err(failed)
                     if failed.error.retryable
-                        && (began.elapsed() < self.patience
+                        && (began.elapsed() < self.patience && failed.retry_after_ms.is_none()
                             || backoff.attempts() + 1 < ATTEMPTS_MAX
                                 && (!failed.is_refusal || self.retries().withdraw())) =>
                 {

@@ -73,7 +73,7 @@ impl BlobSurvey<'_> {
         if 2 * told.len() <= holders.len() {
             return Err(Error::Unavailable {
                 reason: format!(
-                    "too few replicas of shard {shard} are reachable for a complete backup"
+                    "too few replicas of shard {shard} are reachable for a complete backup, or can read their disks"
                 ),
             });
         }

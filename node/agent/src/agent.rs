@@ -51,6 +51,11 @@ impl Agent {
         &self.inner.dependencies.templates
     }
 
+    /// What was learnt of how the routes' models count tokens.
+    pub fn token_ratios(&self) -> &crate::TokenRatios {
+        &self.inner.dependencies.token_ratios
+    }
+
     /// Makes an agent with nothing at work.
     pub fn new(dependencies: Dependencies) -> Self {
         Self {

@@ -47,9 +47,9 @@ impl TokenRatio {
     }
 }
 
-/// By route, for as long as the node runs.
+/// By route.
 #[derive(Debug, Default)]
-pub(crate) struct TokenRatios(Mutex<HashMap<String, Learnt>>);
+pub struct TokenRatios(Mutex<HashMap<String, Learnt>>);
 
 #[derive(Debug)]
 struct Learnt {
@@ -58,6 +58,16 @@ struct Learnt {
 }
 
 impl TokenRatios {
+    /// The model's tokens for 100 of ours, once its provider has reported any.
+    pub fn percent(&self, model: &str) -> Option<u32> {
+        self.known().get(model).map(|it| it.in_use.0)
+    }
+
+    /// Continues from what [`Self::percent`] gave before a restart.
+    pub fn restore(&self, model: &str, percent: u32) {
+        self.learn(model, COUNTED_MIN, COUNTED_MIN * u64::from(percent) / 100);
+    }
+
     pub(crate) fn of(&self, model: &str) -> TokenRatio {
         self.known()
             .get(model)

@@ -53,6 +53,7 @@ pub use client_frames::{
 pub use clock::{Clock, SystemClock};
 pub use config::{Config, RouteLimits, Tools};
 pub use error::Error;
+pub use learned_token_ratios::TokenRatios;
 pub use metrics::describe_metrics;
 pub use offline_engine::{AnalysisEngine, IndexedSources};
 pub use policy_enforcer::PolicyEnforcer;

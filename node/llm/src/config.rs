@@ -15,7 +15,7 @@
 mod base_url;
 mod provider;
 
-pub use provider::ProviderConfig;
+pub use provider::{AwsConfig, ProviderConfig};
 
 use crate::OFFLINE;
 use crate::error::Error;

@@ -2,6 +2,7 @@
 //!
 //! Never retries, never follows a redirect (a key must not travel), never reads more than its limits.
 
+mod aws_signing;
 mod body;
 mod connect_errors;
 mod descriptions;
@@ -10,6 +11,7 @@ mod headers;
 mod model_quirks;
 mod passthrough;
 mod scheduler_yield;
+mod streaming;
 
 pub(crate) use headers::ProviderHeaders;
 
@@ -20,9 +22,10 @@ use crate::error::{Error, ErrorKind, Stage};
 use crate::offline::events_of;
 use crate::provider::Provider;
 use crate::request::ModelRequest;
-use crate::stream::{Reply, ReplyStream, StreamEvent};
-use crate::translate::{self, UnnamedReply, VisibleBlock, tools_as_text};
-use aiex_dialect::{Assembly, Dialect, Event, Misdirected, Quirks, Refusal, StreamReader};
+use crate::stream::{Reply, ReplyStream};
+use crate::translate::{self, UnnamedReply, tools_as_text};
+use aiex_dialect::{Dialect, Misdirected, Quirks, Refusal};
+use aws_signing::AwsSigner;
 use body::Body;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -32,9 +35,9 @@ use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model_quirks::Learned;
 use secrecy::{ExposeSecret, SecretString};
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
+use streaming::Streaming;
 use tokio::time::timeout;
 
 /// Most bytes of a request's body.
@@ -56,6 +59,7 @@ pub(crate) struct HttpProvider {
     dialect: Dialect,
     client: reqwest::Client,
     headers: Arc<ProviderHeaders>,
+    aws: Option<Arc<AwsSigner>>,
     learned: Arc<Learned>,
 }
 
@@ -74,6 +78,11 @@ impl HttpProvider {
         })?;
         options.base_url = options.base_url.trim().to_owned();
         Ok(Self {
+            aws: options
+                .aws
+                .clone()
+                .map(|it| AwsSigner::new(it, &timeouts).map(Arc::new))
+                .transpose()?,
             options: Arc::new(options),
             timeouts,
             dialect,
@@ -108,6 +117,7 @@ impl HttpProvider {
             model: model.to_owned(),
             call_id: call_id.to_owned(),
             own_words: false,
+            aws: self.aws.clone(),
             of_session: false,
             learned: Arc::clone(&self.learned),
         }
@@ -297,6 +307,7 @@ struct Attempt {
     own_words: bool,
     /// The agent asks, not somebody's own tool.
     of_session: bool,
+    aws: Option<Arc<AwsSigner>>,
     learned: Arc<Learned>,
 }
 
@@ -347,6 +358,10 @@ impl Attempt {
         request: reqwest::RequestBuilder,
         patience_ms: u64,
     ) -> Result<(Body, bool), Error> {
+        let request = match &self.aws {
+            Some(aws) => aws.signed(request).await?,
+            None => request,
+        };
         let patience = Duration::from_millis(patience_ms);
         let response = match timeout(patience, request.send()).await {
             Err(_) => return Err(timed_out(Stage::FirstByte, patience_ms).billed()),
@@ -400,79 +415,6 @@ impl Attempt {
 fn timed_out(stage: Stage, after_ms: u64) -> Error {
     let message = format!("the provider timed out: {stage} took more than {after_ms} ms");
     Error::new(ErrorKind::Timeout { stage }, message)
-}
-
-/// An answer under way.
-struct Streaming {
-    attempt: Attempt,
-    body: Body,
-    reader: StreamReader,
-    assembly: Assembly,
-    shown: VisibleBlock,
-    ready: VecDeque<Result<StreamEvent, Error>>,
-    over: bool,
-}
-
-impl Streaming {
-    fn new(attempt: Attempt, body: Body) -> Self {
-        Self {
-            reader: StreamReader::new(attempt.dialect, &attempt.call_id).keeping_own_fields(),
-            attempt,
-            body,
-            assembly: Assembly::default(),
-            shown: VisibleBlock::default(),
-            ready: VecDeque::new(),
-            over: false,
-        }
-    }
-
-    /// The next event. After an error or the end there is nothing more.
-    async fn next(&mut self) -> Option<Result<StreamEvent, Error>> {
-        loop {
-            if let Some(event) = self.ready.pop_front() {
-                return Some(event);
-            }
-            if self.over {
-                return None;
-            }
-            if let Err(error) = self.step().await {
-                // behind what was read before the failure
-                self.ready.push_back(Err(error.billed()));
-                self.over = true;
-            }
-        }
-    }
-
-    /// Takes one chunk, or the end.
-    async fn step(&mut self) -> Result<(), Error> {
-        let mut events = Vec::new();
-        let read = match self.body.next().await? {
-            Some(chunk) => self.reader.feed(&chunk, &mut events),
-            None => self.reader.finish(&mut events),
-        };
-        for event in events {
-            self.take(event)?;
-        }
-        read.map_err(translate::error)
-    }
-
-    fn take(&mut self, event: Event) -> Result<(), Error> {
-        self.ready.extend(self.shown.step(&event).map(Ok));
-        let finished = matches!(event, Event::Finished { .. });
-        self.assembly.take(event).map_err(translate::error)?;
-        if finished {
-            let reply = std::mem::take(&mut self.assembly).finish();
-            let answer = reply
-                .map_err(translate::error)
-                .and_then(translate::answer)?;
-            let reply = self.attempt.reply(answer);
-            self.ready.push_back(Ok(StreamEvent::Finished(reply)));
-            self.over = true;
-            // taking the end of the body, when it is here already, keeps the connection for the next call
-            let _end = self.body.chunks.next().now_or_never();
-        }
-        Ok(())
-    }
 }
 
 #[cfg(test)]

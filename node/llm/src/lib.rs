@@ -3,7 +3,7 @@
 //! A [`Gateway`] owns routes, pacing, circuit breakers and failover; a [`Provider`] speaks one
 //! dialect to one base URL and never retries; a [`Meter`] admits and counts every attempt; [`Templates`] renders the system prompts. Nothing here decides what to ask: that is
 //! the agent's. No environment and no file is read here: secrets come through a
-//! [`SecretResolver`].
+//! [`SecretResolver`]. Only AWS's own crates look for their credentials themselves.
 
 mod breaker;
 mod client_answer;
@@ -31,8 +31,8 @@ mod translate;
 pub use client_answer::{ClientAnswer, ClientBody, ClientChunk};
 pub use client_call::{ClientCall, ClientStep, ClientSteps};
 pub use config::{
-    BreakerConfig, Config, Dialect, ProviderConfig, ProviderTimeouts, RetryConfig, RouteConfig,
-    TimeoutConfig,
+    AwsConfig, BreakerConfig, Config, Dialect, ProviderConfig, ProviderTimeouts, RetryConfig,
+    RouteConfig, TimeoutConfig,
 };
 pub use embedding_call::{EmbeddingAnswer, EmbeddingCall};
 pub use error::{Error, ErrorKind, OPEN_FILES_HINT, Stage};

@@ -20,6 +20,7 @@ use tracing::Span;
 
 /// Deltas that come within this time after one was passed on go out together: each costs every client a frame.
 const JOIN_WITHIN: Duration = Duration::from_millis(75);
+const JOINED_MAX: usize = 1_000;
 
 /// What a task of a model call tells its actor with, and what ends it.
 pub(super) struct ModelTask {
@@ -178,18 +179,21 @@ impl JoinedDeltas {
         let Some(Ok(mut joined @ (TextDelta(_) | ThinkingDelta(_)))) = first else {
             return first;
         };
-        if let Some(due) = self.due.filter(|due| *due > Instant::now()) {
+        if let Some(due) = self.due {
             let mut is_due = std::pin::pin!(sleep_until(due));
-            while self.held.is_none() {
+            for _ in 0..JOINED_MAX {
                 let next = tokio::select! {
                     biased;
-                    () = &mut is_due => break,
                     next = stream.next() => next,
+                    () = &mut is_due => break,
                 };
                 match (&mut joined, next) {
                     (TextDelta(text), Some(Ok(TextDelta(more))))
                     | (ThinkingDelta(text), Some(Ok(ThinkingDelta(more)))) => text.push_str(&more),
-                    (_, other) => self.held = Some(other),
+                    (_, other) => {
+                        self.held = Some(other);
+                        break;
+                    }
                 }
             }
         }

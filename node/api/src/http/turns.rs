@@ -93,7 +93,13 @@ async fn turn(State(endpoint): State<Arc<TurnEndpoint>>, request: Request) -> Re
 
 pub(super) fn refused(refusal: Refusal) -> Response {
     let kind = [(CONTENT_TYPE, "application/json")];
-    (status(refusal.code), kind, lines::refused(&refusal)).into_response()
+    let wait = refusal.retry_after.map(|it| {
+        [(
+            axum::http::header::RETRY_AFTER,
+            it.as_secs().max(1).to_string(),
+        )]
+    });
+    (status(refusal.code), kind, wait, lines::refused(&refusal)).into_response()
 }
 
 /// Takes a question in and gives the lines of its answer.

@@ -25,6 +25,9 @@ pub struct ProviderConfig {
     /// The header that carries the key, where it is not the dialect's usual one. `authorization` adds `Bearer`.
     #[serde(default)]
     pub key_header: Option<String>,
+    /// Sign calls with the node's AWS credentials, in place of a key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aws: Option<AwsConfig>,
     /// Further headers of every call. A value is plain text, or a reference as in `key`.
     #[serde(default)]
     pub headers: BTreeMap<String, String>,
@@ -63,6 +66,15 @@ pub struct ProviderConfig {
     pub timeouts: ProviderTimeouts,
 }
 
+/// What a SigV4 signature is valid for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AwsConfig {
+    pub region: String,
+    /// Such as `bedrock-mantle`.
+    pub service: String,
+}
+
 impl ProviderConfig {
     /// A provider with every option at its default.
     pub fn new(name: impl Into<String>, dialect: Dialect, base_url: impl Into<String>) -> Self {
@@ -72,6 +84,7 @@ impl ProviderConfig {
             base_url: base_url.into(),
             key: None,
             key_header: None,
+            aws: None,
             headers: BTreeMap::new(),
             requests_per_minute: None,
             stream: true,
@@ -104,6 +117,26 @@ impl ProviderConfig {
             let message = format!("{effort:?} is not a valid effort");
             return Err(Error::config(format!("{key}.reasoning_effort"), message)
                 .with_hint("efforts are none, minimal, low, medium, high, xhigh and max"));
+        }
+        if let Some(aws) = &self.aws {
+            if self.key.is_some() {
+                return Err(Error::config(
+                    format!("{key}.aws"),
+                    "a provider takes `aws` or `key`, not both",
+                ));
+            }
+            if [&aws.region, &aws.service]
+                .iter()
+                .any(|it| it.is_empty() || !it.chars().all(plain))
+            {
+                return Err(Error::config(
+                    format!("{key}.aws"),
+                    "the region or the service is not a valid name",
+                )
+                .with_hint(
+                    r#"such as: aws = {region = "us-east-1", service = "bedrock-mantle"}"#,
+                ));
+            }
         }
         if self.requests_per_minute == Some(0) {
             let message = "0 would block every request; leave it out for no limit";

@@ -3,6 +3,7 @@
 //! Sizes are guessed before anybody tells, and stay guesses for calls that are broken off. Each vocabulary cuts text
 //! differently, so guesses are off by the same share again and again; that share is what is learnt.
 
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use super::target::lock;
@@ -20,6 +21,27 @@ pub(super) struct TokenScale(Mutex<[f64; 2]>);
 impl Default for TokenScale {
     fn default() -> Self {
         Self(Mutex::new([1.0; 2]))
+    }
+}
+
+impl super::Gateway {
+    /// The shares of input and output, by target, where something was learnt.
+    pub fn token_shares(&self) -> BTreeMap<String, [f64; 2]> {
+        let all = self
+            .inner
+            .targets
+            .iter()
+            .map(|(name, it)| (name.clone(), *lock(&it.token_scale.0)));
+        all.filter(|it| it.1 != [1.0; 2]).collect()
+    }
+
+    /// Continues from what [`Self::token_shares`] gave before a restart.
+    pub fn restore_token_shares(&self, known: &BTreeMap<String, [f64; 2]>) {
+        for (name, target) in &self.inner.targets {
+            if let Some(shares) = known.get(name) {
+                *lock(&target.token_scale.0) = shares.map(|it| it.clamp(SHARES.0, SHARES.1));
+            }
+        }
     }
 }
 

@@ -22,7 +22,7 @@ pub(super) struct Body {
     pub(super) chunks: BoxStream<'static, reqwest::Result<Bytes>>,
     silence_ms: u64,
     taken: usize,
-    join_within: Duration,
+    pub(super) join_within: Duration,
     /// How often joined chunks were given, and when at last.
     given: (u32, Instant),
     /// All that is left in `chunks` is their end or a failure.

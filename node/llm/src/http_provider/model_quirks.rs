@@ -15,6 +15,8 @@ const TOOLS: &[u8] = b"\"tools\":";
 /// What is known by model. There are no more models than targets in the configuration.
 #[derive(Debug, Default)]
 pub(super) struct Learned {
+    /// Shared by the streamed answers under way, which count themselves by it.
+    pub(super) answers: std::sync::Arc<()>,
     lessons: Mutex<HashMap<String, Lessons>>,
     /// Models whose server takes no tools.
     without_tools: Mutex<HashSet<String>>,

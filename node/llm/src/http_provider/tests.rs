@@ -2,6 +2,8 @@
 
 use super::*;
 use crate::breaker::scatter;
+use crate::stream::StreamEvent;
+use aiex_dialect::StreamReader;
 use aiex_scripted_provider::{Part, Script, ScriptedProvider, Step};
 use aiex_session::ContentBlock;
 use serde_json::json;
@@ -61,6 +63,7 @@ async fn read(
         .map(|piece| Ok(Bytes::copy_from_slice(piece)))
         .collect();
     let attempt = Attempt {
+        aws: None,
         dialect,
         timeouts: TimeoutConfig::default(),
         provider: "p".into(),
