@@ -30,14 +30,14 @@ SOAK := AIEX_SEED=$(or $(SEED),1) tests/suite only --profile soak
 # How many random ones `make bench-elixir` applies.
 REFACTORINGS ?= 100
 
-.PHONY: help setup build check fix test test-slow demo bench bench-elixir chaos chaos-long real-model upgrade docs
+.PHONY: help setup build check fix test test-slow test-long demo bench bench-elixir chaos chaos-long real-model upgrade docs
 .PHONY: test-turns test-workers test-verdicts test-approvals test-kills bench-release kubernetes test-kubernetes image release screens advisories
 .PHONY: install shipped check-platforms console-pictures console-assets test-keycloak test-images coverage
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
 
-setup: ## install what check, test and test-slow need and the machine lacks
+setup: ## install what check and the three tiers of tests need and the machine lacks
 	@tests/setup
 
 build: ## optimised programs for daily use: aiex and aiex-node
@@ -73,6 +73,7 @@ check: ## all formatters, linters and type checkers; changes no file
 	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs tests/session/editors/hosted.mjs
 	$(AIEX_CACHE)/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --target esnext node/console/assets/console.js
 	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
+	$(KUBE) ruff check --no-cache --select E4,E7,E9,F . $$(git grep -l '^#!.*python')
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
 		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary
 	$(DENY) cargo deny --locked check licenses bans sources
@@ -89,11 +90,14 @@ fix: ## apply formatting and the lints' own fixes; render k8s/
 test: ## unit, crate and whole-system tests; ONLY=WORD picks by name, also slow ones
 	@tests/suite $(if $(ONLY),only $(ONLY),quick)
 
-test-slow: ## all other tests: long ones, pods, the browser, Gitea, SDKs, other assistants, older Elixirs
+test-slow: ## most whole-system tests, pods, the browser, Gitea, SDKs, the oldest Elixir, a short chaos run
 	@tests/suite slow
 
+test-long: ## all other tests: random histories, large sessions, other assistants, every Elixir
+	@tests/suite long
+
 coverage: ## which lines of the Rust and Elixir code the tests run; fails below a floor
-	@tests/setup slow
+	@tests/setup long
 	@tests/coverage/run
 
 advisories: ## known flaws of the crates in use; needs GitHub, or DATABASE=DIR, a clone of RustSec's
@@ -167,7 +171,7 @@ chaos-long: ## the same, five times as long, with five times the faults
 	$(CARGO_TARGET_DIR)/release/aiex-chaos --out $(AIEX_CACHE)/chaos --factor 5
 
 real-model: ## small tasks done by a language model on this machine, by Aiex and by aider; TASKS="WORDS" picks some, RESUME=1 goes on
-	@tests/setup slow
+	@tests/setup long
 	@tests/installers/real_model $(AIEX_CACHE)/real-model
 	cargo build --locked --workspace --bins --examples
 	@tests/real_model/run $(AIEX_CACHE)/real-model $(if $(TASKS),--task "$(TASKS)") $(if $(RESUME),--resume)

@@ -7,7 +7,6 @@ from tempfile import TemporaryDirectory
 from unittest import TestCase
 
 from shell import ROOT, run
-from test_installation import InstallScript, LibraryVersions  # unittest runs these with this module
 
 VERSION = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
 
