@@ -118,7 +118,7 @@ demo: ## the main job on a real Elixir project, start to finish
 bench: shipped ## measure and print
 	@tests/setup bench
 	cargo build --release --locked -p aiex-bench
-	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(SHIPPED) --peers $(AIEX_CACHE)/peers --corpus $(AIEX_CORPUS)
+	RUST_BACKTRACE=0 $(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(SHIPPED) --peers $(AIEX_CACHE)/peers --corpus $(AIEX_CORPUS)
 
 bench-elixir: ## how well the Elixir project at PROJECT=DIR is understood, changed and tested
 	@[ -n "$(PROJECT)" ] || { echo "say which: make bench-elixir PROJECT=DIR (a Git checkout whose tests pass)" >&2; exit 2; }

@@ -173,6 +173,14 @@ impl Client {
     where
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
+        let in_flight =
+            self.pushback()
+                .enter(std::any::type_name::<M>())
+                .map_err(|(error, wait)| FailedTry {
+                    error,
+                    is_refusal: true,
+                    retry_after_ms: Some(wait.as_millis() as u64),
+                })?;
         let (channel, generation) = self.channel().await?;
         let mut request = ids.request(message);
         let timeout = Duration::from_millis(timeout_ms);
@@ -187,7 +195,15 @@ impl Client {
         match &answer {
             Ok(_) => self.retries().deposit(),
             // a new connection would only be more work for an overloaded cluster
-            Err(failed) if failed.error.retryable && failed.retry_after_ms.is_none() => {
+            Err(FailedTry {
+                error,
+                retry_after_ms: Some(ms),
+                ..
+            }) => {
+                let wait = Duration::from_millis(RETRY_AFTER_MS_MAX.min(*ms));
+                in_flight.refused(error.clone(), tokio::time::Instant::now() + wait);
+            }
+            Err(failed) if failed.error.retryable => {
                 self.forget(generation).await;
             }
             Err(_) => {}

@@ -13,6 +13,7 @@ use crate::call::CallIds;
 use crate::dial::dial;
 use crate::endpoints::Endpoints;
 use crate::note_stream::NoteMerger;
+use crate::pushback::Pushback;
 use crate::{Error, Token};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::admin_client::AdminClient;
@@ -101,6 +102,7 @@ struct ClientState {
     notes: NoteMerger,
     /// Of all calls that a node has refused: ten a second, and a fifth of those that succeeded.
     retries: TpsBudget,
+    pushback: Pushback,
 }
 
 /// The addresses and the one live connection, which ends when a call finds it broken.
@@ -146,6 +148,7 @@ impl Client {
                 link,
                 notes: NoteMerger::default(),
                 retries: TpsBudget::default(),
+                pushback: Pushback::default(),
             }),
         };
         client.channel().await?;
@@ -181,6 +184,10 @@ impl Client {
 
     pub(crate) fn retries(&self) -> &TpsBudget {
         &self.inner.retries
+    }
+
+    pub(crate) fn pushback(&self) -> &Pushback {
+        &self.inner.pushback
     }
 
     pub(crate) fn notes(&self) -> &NoteMerger {

@@ -11,6 +11,7 @@ mod encoded_call;
 mod endpoints;
 mod error;
 mod note_stream;
+mod pushback;
 mod recorded_event;
 mod retry;
 mod session_stream;

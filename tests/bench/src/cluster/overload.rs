@@ -131,13 +131,6 @@ async fn overload(
             ),
         ),
         (
-            "elections",
-            cluster.terms().await?.saturating_sub(terms) as f64,
-            "",
-            Some(Goal::at_most(0.0)),
-            String::new(),
-        ),
-        (
             "most memory of a member",
             cluster.members().peak_mib()?,
             "MiB",
@@ -149,7 +142,7 @@ async fn overload(
             back,
             "s",
             Some(Goal::at_most(5.0)),
-            String::new(),
+            format!("given up after {RECOVERY_MAX:?}"),
         ),
     ] {
         let line = Line::new(AREA, format!("{system}: {what}"), value, unit).note(note);
@@ -159,6 +152,18 @@ async fn overload(
                 .fold(line, Line::goal),
         );
     }
+    // last, so that the other figures stand when no member answers any more
+    let elections = cluster
+        .terms()
+        .await
+        .with_context(|| format!("{system}, after the flood"))?
+        .saturating_sub(terms);
+    let line = Line::new(AREA, format!("{system}: elections"), elections as f64, "");
+    report.add(if system == System::Aiex {
+        line.goal(Goal::at_most(0.0))
+    } else {
+        line
+    });
     Ok(peak.times.count() + completed)
 }
 
