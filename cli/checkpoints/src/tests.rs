@@ -187,7 +187,11 @@ fn age_count_and_size_each_remove_the_oldest_without_a_tag() {
     ] {
         let project = Project::new();
         for number in 1..=5 {
-            project.write("a", &number.to_string().repeat(1 << 20));
+            // nothing in common, or each would be stored as a difference
+            let noise: String = (0..1 << 14)
+                .map(|it| blake3::hash(format!("{number} {it}").as_bytes()).to_string())
+                .collect();
+            project.write("a", &format!("{number}{noise}"));
             project.keep();
         }
         let mut store = project.at(now);

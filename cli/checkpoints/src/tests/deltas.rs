@@ -54,12 +54,11 @@ fn an_edit_costs_its_difference_and_outlives_the_checkpoint_of_its_base() {
             .objects
             .path(ObjectId::of(kept[0].1.as_bytes()));
         fs::remove_file(base).unwrap();
-        let restored = project.at(0).restore(kept[2].0.tree(), "").unwrap();
-        for tag in restored.checkpoint.unwrap().tags {
-            project.at(0).untag(&tag).unwrap();
-        }
+        project.at(0).restore(kept[2].0.tree(), "").unwrap();
         assert!(project.read("priv/de.po").unwrap() == kept[2].1);
 
+        // the latest plan keeps its contents, too
+        fs::remove_file(project.config.store.join(crate::history::PLANNED)).unwrap();
         project.write("priv/de.po", "");
         project.keep();
         project.keep();
