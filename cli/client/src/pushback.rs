@@ -51,7 +51,7 @@ impl Pushback {
 impl CallInFlight<'_> {
     pub(crate) fn refused(self, error: Error, until: Instant) {
         self.0.with(self.1, |calls| {
-            calls.limit = Some(((calls.in_flight - 1).max(1), until, error))
+            calls.limit = Some(((calls.in_flight - 1).max(1), until, error));
         });
     }
 }
