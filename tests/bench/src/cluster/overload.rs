@@ -110,13 +110,7 @@ async fn overload(
     .context("while finding the peak")?;
     let memory = cluster.members().peak_mib()?;
     let (offered, completed, _under_way) = flood(&driver, FACTOR * peak.per_second, time).await?;
-    let ended = Instant::now();
-    while ended.elapsed() < RECOVERY_MAX
-        && !latency(&driver, Duration::from_millis(300))
-            .await
-            .is_ok_and(|it| it.median() <= 2 * calm)
-    {}
-    let back = ended.elapsed().as_secs_f64();
+    let back = recovery(&driver, calm).await.as_secs_f64();
     let share = |count: u64| count as f64 / time.as_secs_f64() / peak.per_second;
     for (what, value, unit, goal, note) in [
         (
@@ -165,6 +159,17 @@ async fn overload(
         line
     });
     Ok(peak.times.count() + completed)
+}
+
+/// The time until the median latency is within twice the `calm` one.
+async fn recovery(driver: &Arc<dyn Driver>, calm: Duration) -> Duration {
+    let ended = Instant::now();
+    while ended.elapsed() < RECOVERY_MAX
+        && !latency(driver, Duration::from_millis(300))
+            .await
+            .is_ok_and(|it| it.median() <= 2 * calm)
+    {}
+    ended.elapsed()
 }
 
 /// Gives the writes that began, those that were acknowledged within `time`, and the rest.
