@@ -52,6 +52,7 @@ prepare_prefix() {
 
 fetch() {
   case $release in
+  http://*@*) fail "an http:// address may not have a user or password" "use HTTPS" ;;
   https://* | http://127.0.0.1:* | http://localhost:*)
     need curl
     curl --fail --silent --show-error --location --proto-redir =https --retry 2 \
