@@ -2,12 +2,14 @@ defmodule Aiex.Sources do
   @moduledoc """
   Collects a project's sources for `Aiex.Http` to upload.
 
-  Like the executable, it reads Elixir files and templates, and skips ignored files, dependencies, build output and symlinks.
+  Like the executable, it reads Elixir files, templates, `AGENTS.md` and `CLAUDE.md`. It skips ignored files, dependencies,
+  build output, symlinks, and what Claude Code's deny lists forbid reading.
   """
 
-  alias Aiex.Error
+  alias Aiex.{DenyLists, Error}
 
   @kinds [".ex", ".exs", ".heex", ".eex"]
+  @rules ["AGENTS.md", "CLAUDE.md"]
   @skipped ["deps", "_build", "node_modules", "cover", ".elixir_ls", ".lexical", ".expert"]
   @file_bytes_max 4 * 1024 * 1024
   # What a node takes in one request, less what JSON adds.
@@ -21,7 +23,10 @@ defmodule Aiex.Sources do
     root = root(directory)
 
     with :ok <- check_settings(root),
+         {:ok, denied} <- DenyLists.read(root, System.user_home()),
          {:ok, paths} <- paths(root),
+         paths =
+           Enum.reject(paths, fn path -> Enum.any?(denied, &(Path.join(root, path) =~ &1)) end),
          files = for(path <- paths, text = text(root, path), into: %{}, do: {path, text}),
          :ok <- check_size(files) do
       {:ok, %{project: project(root), files: files}}
@@ -113,14 +118,15 @@ defmodule Aiex.Sources do
   end
 
   defp found(root) do
-    for path <- Path.wildcard(Path.join(root, "**/*.{ex,exs,heex,eex}")),
+    for path <- Path.wildcard(Path.join(root, "**/*.{ex,exs,heex,eex,md}")),
         path = Path.relative_to(path, root),
         source?(path),
         do: path
   end
 
   defp source?(path) do
-    Path.extname(path) in @kinds and not Enum.any?(Path.split(path), &(&1 in @skipped))
+    (Path.extname(path) in @kinds or Path.basename(path) in @rules) and
+      not Enum.any?(Path.split(path), &(&1 in @skipped))
   end
 
   defp text(root, path) do

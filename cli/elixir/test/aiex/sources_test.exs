@@ -38,6 +38,42 @@ defmodule Aiex.SourcesTest do
   end
 
   @tag :tmp_dir
+  test "rule files are sent", %{write: write, till: till} do
+    write.("AGENTS.md", "Use cents.")
+    write.("README.md", "A mall.")
+    assert {:ok, %{files: %{"AGENTS.md" => "Use cents."} = files}} = Sources.read(till)
+    refute Map.has_key?(files, "README.md")
+  end
+
+  @tag :tmp_dir
+  test "what a deny list names stays here", %{write: write, tmp_dir: dir, till: till} do
+    write.("config/keys.exs", "password")
+
+    for {entry, sent?} <- [
+          {"Read(./config/keys.exs)", false},
+          {"Read(/config/**)", false},
+          {"Read(config/)", false},
+          {"Read(keys.*)", false},
+          {"Read(**/config/*.exs)", false},
+          {"Read(/#{dir}/config)", false},
+          {"Read", false},
+          {"Read(./.env)", true},
+          {"Read(./keys.exs)", true},
+          {"Read(conf)", true},
+          {"Edit(./config/keys.exs)", true}
+        ] do
+      settings = Aiex.JSON.encode!(%{permissions: %{deny: [entry]}})
+      write.(".claude/settings.local.json", "\uFEFF" <> settings)
+      assert {:ok, %{files: files}} = Sources.read(till)
+      assert Map.has_key?(files, "config/keys.exs") == sent?, entry
+    end
+
+    write.(".claude/settings.json", ~s({"permissions": {"deny": ["Read",]}}))
+    assert {:error, %Error{message: message}} = Sources.read(till)
+    assert message =~ "settings.json cannot be read"
+  end
+
+  @tag :tmp_dir
   test "what the project excludes is not guessed", %{write: write, till: till} do
     write.(".aiex.toml", "exclude = [\"parts/till/**\"]\n")
     assert {:error, %Error{message: message}} = Sources.read(till)
