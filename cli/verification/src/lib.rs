@@ -11,6 +11,7 @@ pub mod obstacles;
 pub mod output_sanitizing;
 pub mod project_vm;
 pub mod recording;
+pub mod scripts;
 pub mod selection;
 mod steps;
 mod syntax_check_trait;

@@ -328,3 +328,17 @@ fn a_library_that_calls_the_old_name_without_a_behaviour_is_named() {
     .output;
     assert!(!said.contains("Acme.Queue"), "{said}");
 }
+
+#[test]
+fn a_script_that_calls_the_old_name_is_named() {
+    let project = jobs();
+    project.put(
+        "rel/overlays/bin/mail",
+        "#!/bin/sh\nexec ./demo eval 'Demo.Mail.title(1)'\n",
+    );
+    let claim = ["-def Demo.Mail.title/1", "+def Demo.Mail.subject/1"];
+    let outcome = rename(&project, "lib/mail.ex", "title(", "subject(", &claim);
+    assert_eq!(outcome.status, ToolStatus::Ok, "{}", outcome.output);
+    let told = "check manually:\n  rel/overlays/bin/mail:2: it names Demo.Mail.title";
+    assert!(outcome.output.contains(told), "{}", outcome.output);
+}

@@ -14,6 +14,7 @@ mod migrations;
 mod own_checks;
 mod red_tests;
 mod reruns;
+mod scripts;
 mod test_records;
 mod tests_summary;
 mod turn_memory;
@@ -245,6 +246,7 @@ impl Executor {
             None => {}
         }
         self.with_closed_sources(&changes, &mut verdict);
+        self.with_scripts(&terms.claim, &mut verdict);
         // nodes ask for a last check after a warm verdict
         verdict.warm |= verdict
             .steps

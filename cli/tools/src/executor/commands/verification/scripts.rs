@@ -1,0 +1,45 @@
+//! Adds to a refactoring's verdict the scripts that still have the old name.
+
+use aiex_verification::{scripts, warnings};
+
+use super::super::super::Executor;
+use crate::{
+    Verdict,
+    path::WorkspacePath,
+    walk::{WalkFilter, walk},
+};
+
+/// Lines of scripts that a verdict lists; the rest is counted.
+const USES_MAX: usize = 10;
+
+impl Executor {
+    pub(super) fn with_scripts(&self, claim: &[String], verdict: &mut Verdict) {
+        let removed = scripts::removed_names(claim);
+        if removed.is_empty() || !verdict.passed() {
+            return;
+        }
+        let Some(step) = verdict.steps.iter_mut().find(|it| it.name == "parse") else {
+            return;
+        };
+        let root = self.workspace.project();
+        let found = walk(root, &WorkspacePath::root(), WalkFilter::Sources).ok();
+        let mut uses = Vec::new();
+        for path in found.iter().flat_map(|it| &it.files) {
+            if scripts::is_script(path.as_str())
+                && let Ok(file) = root.read_text(path)
+            {
+                uses.extend(scripts::uses(path.as_str(), &file.content, &removed));
+            }
+        }
+        let more = uses.split_off(uses.len().min(USES_MAX)).len();
+        let mut lines = Vec::from_iter((!uses.is_empty()).then(|| warnings::list(&uses)));
+        lines.extend((more > 0).then(|| format!("and {more} more lines")));
+        if found.is_none_or(|it| it.truncated) {
+            lines.push("not all scripts could be searched for the old name".to_owned());
+        }
+        if !lines.is_empty() {
+            let told = format!("{}\ncheck manually:\n{}", step.detail, lines.join("\n"));
+            told.trim_start().clone_into(&mut step.detail);
+        }
+    }
+}
