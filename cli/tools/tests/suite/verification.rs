@@ -330,3 +330,25 @@ fn an_example_without_its_dependencies_is_left_out_and_named() {
         outcome.output
     );
 }
+
+#[test]
+fn only_the_formatters_inputs_must_be_formatted_on_every_elixir() {
+    let project = Project::new();
+    project.put("priv/own/.formatter.exs", "[inputs: [\"*.exs\"]]");
+    let rules = r#"[inputs: ["lib/*.ex"], subdirectories: ["priv/*"]]"#;
+    project.put(".formatter.exs", rules);
+    for (path, expected) in [
+        (
+            "priv/other/a.exs",
+            "format skipped: priv/other/a.exs is not among the inputs",
+        ),
+        (
+            "priv/own/a.exs",
+            "format failed: priv/own/a.exs is not formatted",
+        ),
+    ] {
+        project.put(path, "x  =  1\n");
+        let outcome = project.run("verify", json!({"paths": [path]}));
+        assert!(outcome.output.contains(expected), "{}", outcome.output);
+    }
+}

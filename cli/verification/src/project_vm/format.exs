@@ -4,13 +4,17 @@ defmodule Aiex.Format do
 
   # Takes paths and texts in turns. The formatted text of the first goes to `0.formatted`, what the
   # formatter has against the text to `0.refused`, and why it formats nothing to `0.unavailable`.
+  # `0.no_input` says that the text would change, but that plain `mix format` leaves its file out.
   def run(texts, results) do
     for {[name, text], index} <- texts |> Enum.chunk_every(2) |> Enum.with_index() do
       place = Path.join(results, "#{index}")
 
       with {:ok, formatter} <- attempt(place <> ".unavailable", fn -> formatter(name) end),
-           {:ok, text} <- attempt(place <> ".refused", fn -> formatter.(text) end),
-           do: File.write!(place <> ".formatted", text)
+           {:ok, formatted} <- attempt(place <> ".refused", fn -> formatter.(text) end) do
+        if formatted != text and left_out?(name),
+          do: File.write!(place <> ".no_input", ""),
+          else: File.write!(place <> ".formatted", formatted)
+      end
     end
 
     # tasks that failed on the way count as done, so a later request would not see their failure
@@ -24,6 +28,31 @@ defmodule Aiex.Format do
     formatter.("")
     Process.put(:unavailable, was)
     formatter
+  end
+
+  # A file that is about to be made is formatted, and so is one in a project that names no inputs.
+  defp left_out?(name) do
+    above = name |> Path.dirname() |> Path.split() |> Enum.scan(&Path.join(&2, &1))
+
+    listed =
+      for directory <- Enum.uniq(["." | above]),
+          file = Path.join(directory, ".formatter.exs"),
+          File.regular?(file),
+          {options, _} = Code.eval_file(file),
+          options[:inputs] do
+        files(directory, options[:inputs]) -- files(directory, options[:excludes])
+      end
+
+    File.regular?(name) and listed != [] and Path.expand(name) not in Enum.concat(listed)
+  rescue
+    _ -> false
+  end
+
+  defp files(directory, globs) do
+    for glob <- List.wrap(globs),
+        path <- Path.wildcard(Path.expand(glob, directory), match_dot: true),
+        uniq: true,
+        do: path
   end
 
   defp attempt(complaint, work) do

@@ -10,8 +10,8 @@ use super::{
     compile::{COMPILE_LIMIT, Pass},
 };
 use crate::{
-    VerdictStep, access_log::AccessLog, clock::Stopwatch, digest::parts_hash, error::Result,
-    lock::Lock, path::WorkspacePath,
+    FileChange, VerdictStep, access_log::AccessLog, clock::Stopwatch, digest::parts_hash,
+    error::Result, lock::Lock, path::WorkspacePath,
 };
 use aiex_verification::{
     is_elixir, obstacles,
@@ -35,9 +35,17 @@ enum Complaint {
     Text(String),
     /// The formatter formats nothing: it cannot be loaded, or its rules or plugins fail.
     Formatter(String),
+    /// The text would change, but the project does not format this file.
+    NoInput,
 }
 
 type Formatted<T> = std::result::Result<T, Complaint>;
+
+/// What the format step says of one file.
+enum FormatObjection {
+    Failure(String),
+    Remark(String),
+}
 
 impl Executor {
     /// Formats the new texts of a plan, where the project's files are formatted at all.
@@ -127,31 +135,11 @@ impl Executor {
         let rules_stand = !changes.iter().any(|change| are_rules(&change.path));
         for (change, after) in files {
             let is_formatted = |text: &str| known.get(&parts_hash(&[&change.path, text]));
-            match (
-                is_formatted(after),
-                change.before.as_deref().and_then(is_formatted),
-            ) {
-                (Some(Ok(true)) | None, _) => {}
-                (Some(Ok(false)), Some(Ok(false))) if change.before.as_ref() != Some(after) => {
-                    remarks.push(format!(
-                        "{} was not formatted before and is left as it is",
-                        change.path
-                    ));
-                }
-                // its own verdict has judged that, or it was a command that wrote it
-                (Some(Ok(false)), _) if pass.terms.confirm => {
-                    remarks.push(format!("{} is not formatted", change.path));
-                }
-                (Some(Ok(false)), _) => wrong.push(format!("{} is not formatted", change.path)),
-                (Some(Err(Complaint::Formatter(message))), _) if rules_stand => {
-                    remarks.push(message.clone());
-                }
-                (Some(Err(Complaint::Text(message))), Some(Err(_))) => {
-                    remarks.push(format!("existing problem in {}: {message}", change.path));
-                }
-                (Some(Err(Complaint::Text(message) | Complaint::Formatter(message))), _) => {
-                    wrong.push(format!("{}: {message}", change.path));
-                }
+            let before = change.before.as_deref().and_then(is_formatted);
+            match objection(change, [before, is_formatted(after)], pass, rules_stand) {
+                Some(FormatObjection::Failure(text)) => wrong.push(text),
+                Some(FormatObjection::Remark(text)) => remarks.push(text),
+                None => {}
             }
         }
         let status = match (wrong.is_empty(), remarks.is_empty()) {
@@ -222,6 +210,9 @@ impl Executor {
                         known.insert(parts_hash(&[path, &formatted]), true);
                         Ok(formatted)
                     }
+                    None if told.text(&format!("{number}.no_input")).is_some() => {
+                        Err(Complaint::NoInput)
+                    }
                     None => Err(match told.text(&format!("{number}.refused")) {
                         Some(message) => Complaint::Text(message),
                         None => Complaint::Formatter(
@@ -289,4 +280,35 @@ impl Executor {
             _ => own,
         }
     }
+}
+
+/// By whether the file was formatted before the change, and is after it.
+fn objection(
+    change: &FileChange,
+    [before, after]: [Option<&Formatted<bool>>; 2],
+    pass: &Pass<'_>,
+    rules_stand: bool,
+) -> Option<FormatObjection> {
+    use FormatObjection::{Failure, Remark};
+    let path = &change.path;
+    Some(match (after?, before) {
+        (Ok(true), _) => return None,
+        (Ok(false), Some(Ok(false))) if change.before != change.after => Remark(format!(
+            "{path} was not formatted before and is left as it is"
+        )),
+        // its own verdict has judged that, or it was a command that wrote it
+        (Ok(false), _) if pass.terms.confirm => Remark(format!("{path} is not formatted")),
+        (Ok(false), _) => Failure(format!("{path} is not formatted; run mix format on it")),
+        (Err(Complaint::NoInput), _) => {
+            Remark(format!("{path} is not among the inputs of .formatter.exs"))
+        }
+        (Err(Complaint::Formatter(message)), _) if rules_stand => Remark(message.clone()),
+        (
+            Err(Complaint::Text(message)),
+            Some(Err(Complaint::Text(_) | Complaint::Formatter(_))),
+        ) => Remark(format!("existing problem in {path}: {message}")),
+        (Err(Complaint::Text(message) | Complaint::Formatter(message)), _) => {
+            Failure(format!("{path}: {message}"))
+        }
+    })
 }
