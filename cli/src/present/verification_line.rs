@@ -20,6 +20,12 @@ pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
     let mut lines = vec![format!("  {}", steps.join("  "))];
     for step in verdict.steps.iter().filter(|step| step.obstacle.is_none()) {
         let detail = printable(&step.detail);
+        // its lines follow those of the tests
+        let detail = if step.name == aiex_contract::MIGRATIONS_STEP && step.status != "skipped" {
+            format!("{}: {detail}", step.name)
+        } else {
+            detail.to_string()
+        };
         let mut said = detail.lines();
         match step.status.as_str() {
             status if status != "skipped" || step.tests.is_some() => {

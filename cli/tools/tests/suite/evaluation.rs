@@ -32,7 +32,7 @@ fn code_is_evaluated_in_the_present_project_and_leaves_it_alone_on_every_elixir(
     says(&project, "1 +", &["TokenMissingError"]);
     says(&project, "assert 1 == 2", &["Assertion with == failed"]);
     says(&project, ":persistent_term.get(:vm)", &[":\n:same"]);
-    let page = r#"%{__struct__: Plug.Conn, status: 200, assigns: %{}, resp_headers: [{"content-type", "text/html"}], resp_body: ~s(<p title="a>b">x &lt; y</p><script>z</script>end)}"#;
+    let page = r#"%{__struct__: Plug.Conn, status: 200, assigns: %{}, resp_headers: [{"content-type", "text/html"}], resp_body: ~s(<p title="a>b">x &lt; y</p><script>z</script><div id="a" hidden><div>b</div>c</div><input hidden><b title=" hidden ">end</b>)}"#;
     says(&project, page, &[":\nx < y\nend"]);
     says(
         &project,

@@ -193,9 +193,13 @@ defmodule Aiex.Evaluation do
         "failed with the parameters #{inspect(query[:params], limit: 20, printable_limit: 100)}: #{Text.statement(sql)}"
       )
 
+  # In the sandbox of the tests these are savepoints.
+  def query(_event, _times, %{query: sql}, _config) when sql in ["begin", "commit"], do: :ok
+
   def query(_event, _times, %{query: sql}, _config), do: count(:sql, Text.statement(sql))
 
   def log(%{meta: %{mfa: {Ecto.Adapters.SQL, _, _}}}, _config), do: :ok
+  def log(%{level: :debug, meta: %{mfa: {Postgrex.Protocol, _, _}}}, _config), do: :ok
 
   def log(event, _config) do
     text = :logger_formatter.format(event, %{template: [:msg], single_line: false})

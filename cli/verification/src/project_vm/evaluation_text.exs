@@ -58,6 +58,7 @@ defmodule Aiex.EvaluationText do
   defp page(html) do
     html
     |> String.replace(~r/<!--.*?-->|<(script|style|svg)\b.*?<\/\1>/si, "")
+    |> without_hidden()
     |> String.replace(~r/[ \t\r\n]+/, " ")
     |> String.replace(~r/<(?:td|th)\b#{@attributes}/i, " | ")
     |> String.replace(
@@ -70,6 +71,35 @@ defmodule Aiex.EvaluationText do
     |> String.replace(~r/ +/, " ")
     |> String.trim()
   end
+
+  # Such as the error banners that every Phoenix layout has ready.
+  defp without_hidden(html) do
+    ~r/<\/?[a-z]#{@attributes}/i
+    |> Regex.split(html, include_captures: true)
+    |> Enum.flat_map_reduce([], fn part, open ->
+      case {tag(part), open} do
+        {{:start, name}, []} -> if hidden?(part), do: {[], [name]}, else: {[part], []}
+        {_, []} -> {[part], []}
+        {{:start, name}, [name | _]} -> {[], [name | open]}
+        {{:end, name}, [name | outer]} -> {[], outer}
+        _ -> {[], open}
+      end
+    end)
+    |> case do
+      {shown, []} -> Enum.join(shown)
+      {_, _never_closed} -> html
+    end
+  end
+
+  defp tag(part) do
+    case Regex.run(~r/^<(\/?)([a-z][\w-]*)/i, part) do
+      [_, "/", name] -> {:end, name}
+      [_, "", name] when name not in ~w(input img br hr link meta source) -> {:start, name}
+      _ -> nil
+    end
+  end
+
+  defp hidden?(tag), do: String.replace(tag, ~r/"[^"]*"|'[^']*'/, "") =~ ~r/\shidden[\s=>]/
 
   # Only the frames above the evaluated code.
   def error(kind, reason, stack),

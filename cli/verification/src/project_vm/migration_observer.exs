@@ -150,7 +150,8 @@ defmodule Aiex.MigrationObserver do
         do: raise("it has more than #{@statements_max} statements")
 
       extent = if __migration__()[:disable_ddl_transaction], do: :all, else: :locked
-      sql = json(String.slice(sql, 0, 4_000))
+      {shown, rest} = String.split_at(sql, 4_000)
+      sql = json(if rest == "", do: shown, else: shown <> "…")
 
       event(
         :statement,
