@@ -192,6 +192,10 @@ fn a_link_works_once_for_the_pages_only_and_ends_with_its_parent() -> Result<()>
         .ends(0, &format!("revoke token {}", &parent[5..21]))?;
     wait_for_exit(&mut stream.0, WITHIN)?;
     assert_eq!(fetch(&company, token, "/console", &[])?.0, 401);
+    let form = ["-d", "do=start&text=<b>an hour of typing"];
+    let (status, page) = fetch(&company, token, "/console/sessions/new", &form)?;
+    assert_eq!(status, 401);
+    assert_has(&page, "&lt;b&gt;an hour of typing");
     Ok(())
 }
 

@@ -87,11 +87,16 @@
   let heardAt = new Date();
   let lastId = "";
   let watchdog = 0;
+  let isSignedOut = false;
 
   function setLive(/** @type {boolean} */ isLive) {
     const stale = byId("stale");
     const since = heardAt.toISOString().slice(0, 19).replace("T", " ");
-    const text = isLive ? "" : `The node does not answer. This page shows data from ${since} UTC. Reconnecting…`;
+    isSignedOut &&= !isLive;
+    const cause = isSignedOut
+      ? "Your login has ended. Copy your text, then reload this page to sign in."
+      : `The node does not answer. This page shows data from ${since} UTC. Reconnecting…`;
+    const text = isLive ? "" : cause;
     if (stale && stale.textContent !== text) stale.textContent = text;
     document.body.classList.toggle("is-live", isLive);
   }
@@ -116,7 +121,13 @@
 
   const on = (/** @type {string} */ name, /** @type {(event: CustomEvent) => void} */ handle) =>
     document.addEventListener(name, (event) => handle(/** @type {CustomEvent} */ (event)));
-  const failed = (/** @type {number} */ status) => (status === 401 ? location.reload() : setLive(false));
+  /** A reload would lose what was typed. */
+  function failed(/** @type {number} */ status) {
+    if (status !== 401) return setLive(false);
+    if (![...document.querySelectorAll("textarea")].some((it) => it.value)) return location.reload();
+    isSignedOut = true;
+    setLive(false);
+  }
   on("htmx:sse:after:message", ({ detail }) => {
     heardAt = new Date();
     lastId = detail.message.id || lastId;
@@ -156,5 +167,5 @@
   }
   addEventListener("hashchange", enter);
   const renewal = document.forms.namedItem("renew");
-  if (!enter() && renewal) renew().then((isDone) => isDone && location.replace(renewal.next.value || "/console"));
+  if (!enter() && renewal && !byId("unsent")) renew().then((isDone) => isDone && location.replace(renewal.next.value || "/console"));
 })();

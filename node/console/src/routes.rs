@@ -92,7 +92,7 @@ pub fn pages(node: NodeAccess) -> Router {
 async fn read(mut viewer: Viewer, uri: Uri, headers: HeaderMap) -> Response {
     let url = PageUrl::new(uri.path(), uri.query().unwrap_or_default());
     if let ["enter" | "sign-in"] = url.segments()[..] {
-        return sign_in::page(&viewer, "", None).into_response();
+        return sign_in::page(&viewer, "", None, "").into_response();
     }
     let seen = headers
         .get("last-event-id")
@@ -101,7 +101,7 @@ async fn read(mut viewer: Viewer, uri: Uri, headers: HeaderMap) -> Response {
         .to_owned();
     match viewer.identify().await {
         Err(error) if !seen.is_empty() => return error.status().into_response(),
-        Err(error) => return sign_in::refused(&viewer, &url.to_string(), &error),
+        Err(error) => return sign_in::refused(&viewer, &url.to_string(), &error, ""),
         Ok(()) if !seen.is_empty() => return live::stream(viewer, url.with("live", ""), seen),
         Ok(()) => {}
     }
@@ -124,7 +124,7 @@ async fn change(mut viewer: Viewer, uri: Uri, form: String) -> Response {
     match done {
         Ok(next) => Redirect::to(&next).into_response(),
         Err(error) if error.code == ErrorCode::Unauthenticated => {
-            sign_in::refused(&viewer, uri.path(), &error)
+            sign_in::refused(&viewer, uri.path(), &error, form.get("text"))
         }
         Err(error) => failed(&viewer, &form, &error),
     }

@@ -33,22 +33,32 @@ pub(crate) fn cookie(headers: &HeaderMap, name: &str) -> String {
     value.unwrap_or_default().to_owned()
 }
 
-/// The sign-in page in the place of the page `next`.
-pub(crate) fn refused(viewer: &Viewer, next: &str, error: &PageError) -> Response {
+/// The sign-in page in the place of the page `next`. `unsent` is the text of a refused form.
+pub(crate) fn refused(viewer: &Viewer, next: &str, error: &PageError, unsent: &str) -> Response {
     (
         error.status(),
         page(
             viewer,
             next,
             Some(error).filter(|_| !viewer.token.is_empty()),
+            unsent,
         ),
     )
         .into_response()
 }
 
-pub(crate) fn page(viewer: &Viewer, next: &str, error: Option<&PageError>) -> Html<String> {
+pub(crate) fn page(
+    viewer: &Viewer,
+    next: &str,
+    error: Option<&PageError>,
+    unsent: &str,
+) -> Html<String> {
     let body = html! {
         @if let Some(error) = error { div.notice role="alert" { (error.explained()) } }
+        @if !unsent.is_empty() {
+            p id="unsent" { "Your text was not sent. Copy it before you sign in:" }
+            pre.text { (unsent) }
+        }
         @if !viewer.renewal.is_empty() {
             form id="renew" method="post" action="/console/renew" {
                 input type="hidden" name="next" value=(next);
@@ -106,7 +116,12 @@ pub(crate) async fn post(viewer: &mut Viewer, form: &PageUrl) -> Option<Response
     );
     Some(match done {
         Ok(()) => (cookies, Redirect::to(next)).into_response(),
-        Err(error) => (error.status(), cookies, page(viewer, next, Some(&error))).into_response(),
+        Err(error) => (
+            error.status(),
+            cookies,
+            page(viewer, next, Some(&error), ""),
+        )
+            .into_response(),
     })
 }
 
