@@ -203,6 +203,8 @@ fn secrets_stay_conflicts_write_nothing_and_a_take_can_be_undone() -> Result<()>
             .lines()
             .all(|name| ![".env", "payroll.csv"].contains(&name))
     );
+    let said = ana.ends(0, "rewind session --turn 1 --only code --dry-run")?;
+    assert_has(&said, "are not reverted by turn: link;");
     ana.ends(0, "undo --yes")?;
     assert!(
         company.read("a.txt")? == "mine\n"

@@ -122,7 +122,7 @@ fn each_task_does_its_work() -> Result<()> {
         "{}",
         made.transcript()
     );
-    check(&world, &["ai.undo", "--yes"], 0, "changed")?;
+    check(&world, &["ai.undo", "--yes"], 0, "deleted: ")?;
     ensure!(world.files()? == before, "undo left something behind");
     check(
         &world,

@@ -79,8 +79,36 @@ pub struct TurnReport {
     pub tool_calls: u32,
     pub usage: Usage,
     pub changed_files: BTreeSet<String>,
+    /// Those of `changed_files` that are gone.
+    #[serde(skip)]
+    pub deleted_files: BTreeSet<String>,
     /// Of the last change; none when nothing was verified.
     pub verdict: Option<Verdict>,
+}
+
+impl TurnReport {
+    fn note_changes(&mut self, changes: &[aiex_contract::FileChange]) {
+        for change in changes {
+            self.changed_files.insert(change.path.clone());
+            if change.after.is_none() {
+                self.deleted_files.insert(change.path.clone());
+            } else {
+                self.deleted_files.remove(&change.path);
+            }
+        }
+    }
+
+    /// `changed: a, b`, and a line for deleted files.
+    #[must_use]
+    pub fn files_text(&self) -> String {
+        let kept = Vec::from_iter(self.changed_files.difference(&self.deleted_files).cloned());
+        let deleted = Vec::from_iter(self.deleted_files.iter().cloned());
+        let lines = [("changed", kept), ("deleted", deleted)]
+            .into_iter()
+            .filter(|(_, files)| !files.is_empty())
+            .map(|(what, files)| format!("{what}: {}", files.join(", ")));
+        Vec::from_iter(lines).join("\n")
+    }
 }
 
 impl Progress {
@@ -197,9 +225,7 @@ impl Progress {
             } => {
                 self.note_last_check(call_id, status == "ok" || verdict.is_some());
                 self.report.tool_calls += 1;
-                self.report
-                    .changed_files
-                    .extend(changes.iter().map(|change| change.path.clone()));
+                self.report.note_changes(changes);
                 let verdict = self
                     .own_verdicts
                     .remove(call_id)

@@ -1,6 +1,7 @@
 //! `aiex rewind session`: files by their checkpoints, the conversation by a fork.
 
 use super::restore_checkpoint::TakeBack;
+use super::take_session::undo::warn_of_unrecorded;
 use super::undo::session_work;
 use crate::args::{RewindSession, Rewound};
 use crate::error::Error;
@@ -123,6 +124,7 @@ fn plan_rewind(
         refuse_changes_at_home(&events[at..])?
     } else {
         let work = session_work(invocation, &events)?;
+        warn_of_unrecorded(invocation, &session_id, &events, wanted)?;
         TakeBack::plan(invocation, |store| store.plan_rewind(&work, wanted, scope))?
     };
     let only = if args.only.is_some() {

@@ -78,6 +78,9 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
     {
         return of_take::run(invocation, &undoing.session_id, &take, args.change);
     }
+    if let Some(turn) = turn {
+        of_take::warn_of_unrecorded(invocation, &undoing.session_id, &events, turn)?;
+    }
     let newest = with_store(invocation, |store| Ok(store.list()?.pop()))?.filter(|it| {
         it.label.starts_with(aiex_tool_calls::RunCommand::NAME) && it.after != Some(it.before)
     });

@@ -383,9 +383,7 @@ impl<'a> View<'a> {
         if !self.answer_printed && !report.text.is_empty() {
             self.output.result(&printable(&report.text))?;
         } else if report.text.is_empty() && !report.changed_files.is_empty() {
-            let files: Vec<&str> = report.changed_files.iter().map(String::as_str).collect();
-            self.output
-                .result(&printable(&format!("changed: {}", files.join(", "))))?;
+            self.output.result(&printable(&report.files_text()))?;
         }
         Ok(())
     }

@@ -136,3 +136,15 @@ fn a_last_check_that_the_policy_denies_leaves_the_turn_unchecked() {
         Ending::Done
     );
 }
+
+#[test]
+fn a_deleted_file_is_not_called_changed() {
+    let deletion = read(
+        r#"{"type":"tool_call_finished","turn":2,"call_id":"d","status":"ok","output":{"inline":""},"accesses":[],
+            "changes":[{"path":"lib/b.ex","before":{"inline":"x"},"after":null}]}"#,
+    );
+    assert_eq!(
+        after(&[tool("passed"), deletion]).report().files_text(),
+        "changed: lib/a.ex\ndeleted: lib/b.ex"
+    );
+}

@@ -12,6 +12,8 @@ use aiex_checkpoints::{Checkpoint, TakeBackScope};
 use aiex_contract::background::BackgroundEvent;
 use aiex_contract::{ErrorCode, Event};
 use serde_json::json;
+use std::collections::BTreeSet;
+use std::path::Path;
 
 pub(super) fn label(session_id: &str, tree: &str) -> String {
     format!("take session {session_id} ({tree:.8})")
@@ -41,20 +43,56 @@ pub(crate) fn last_take(
             } => Some(*number) != turn || changes.is_empty(),
             _ => true,
         });
-    let labels = Vec::from_iter(since.filter_map(|event| match event {
+    Ok(standing_takes(invocation, id, since)?.pop())
+}
+
+/// A worker's turns record only texts, so whatever else its merge has brought stays when a turn is reverted.
+pub(crate) fn warn_of_unrecorded(
+    invocation: &Invocation,
+    id: &str,
+    events: &[(u64, Event)],
+    turn: u32,
+) -> Result<(), Error> {
+    let since = events.iter().map(|it| &it.1).skip_while(
+        |event| !matches!(event, Event::TurnStarted { turn: number, .. } if *number == turn),
+    );
+    for take in standing_takes(invocation, id, since)? {
+        let paths = with_store(invocation, |store| {
+            let texts = store.changed_texts(take.before, take.tree())?;
+            let texts = BTreeSet::from_iter(texts.iter().map(|it| Path::new(&it.path)));
+            let mut changes = store.changes(take.before, take.tree())?;
+            changes.retain(|it| !it.is_of_directory() && !texts.contains(&*it.path));
+            Ok(Vec::from_iter(changes.into_iter().map(|it| it.path)))
+        })?;
+        if !paths.is_empty() {
+            invocation.output.warn(&format!(
+                "links, modes and binary files that came from a worker are not reverted by turn: {}; `aiex undo` without --turn reverts a whole merge, here checkpoint {}",
+                aiex_checkpoints::named(&paths),
+                take.number
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// The takes among the events that are not undone, oldest first.
+fn standing_takes<'e>(
+    invocation: &Invocation,
+    id: &str,
+    events: impl Iterator<Item = &'e Event>,
+) -> Result<Vec<Checkpoint>, Error> {
+    let labels = Vec::from_iter(events.filter_map(|event| match event {
         Event::Background(BackgroundEvent::SessionTaken { tree }) => Some(label(id, tree)),
         _ => None,
     }));
     if labels.is_empty() {
-        return Ok(None);
+        return Ok(Vec::new());
     }
     let all = with_store(invocation, |store| Ok(store.list()?))?;
-    Ok(all
-        .iter()
-        .rfind(|take| {
-            labels.contains(&take.label) && all.iter().all(|it| it.label != undo_label(take))
-        })
-        .cloned())
+    let stands = |take: &&Checkpoint| {
+        labels.contains(&take.label) && all.iter().all(|it| it.label != undo_label(take))
+    };
+    Ok(all.iter().filter(stands).cloned().collect())
 }
 
 pub(crate) fn run(
