@@ -375,6 +375,20 @@ unary! {
 }
 
 impl Client {
+    /// As [`Client::inspect_node`], with time for a busy node to name the frames of its samples.
+    ///
+    /// # Errors
+    /// What the node refused. It is tried once.
+    pub async fn profile_node(
+        &self,
+        message: InspectNodeRequest,
+    ) -> Result<InspectNodeReply, Error> {
+        self.copying_once(message, async |channel: Channel, request| {
+            service!(ClusterClient, channel).inspect_node(request).await
+        })
+        .await
+    }
+
     /// Revokes a token.
     ///
     /// # Errors

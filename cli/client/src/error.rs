@@ -74,6 +74,11 @@ impl From<Status> for Error {
         };
         match hint {
             Some(hint) => Self::new(code, message, hint),
+            // what tonic makes of a TLS alert on a plain connection
+            None if code == ErrorCode::Unavailable && message.starts_with("h2 protocol error") => {
+                let hint = "try again; if the node has TLS, its endpoint must begin with https://";
+                Self::new(code, message, hint)
+            }
             None if code == ErrorCode::Unavailable => Self::unreachable(message),
             None => Self::new(code, message, ""),
         }
@@ -143,6 +148,6 @@ mod tests {
         let error = Error::from(status);
         assert_eq!(error.code, ErrorCode::Unavailable);
         assert!(error.retryable);
-        assert!(!error.hint.is_empty());
+        assert!(error.hint.contains("https://"));
     }
 }

@@ -21,7 +21,7 @@ pub(super) fn run(invocation: &Invocation, args: ShowNode) -> Result<Exit, Error
         invocation
             .output
             .progress(&format!("sampling for {} s", args.seconds));
-        Ok(client.inspect_node(request).await?)
+        Ok(client.profile_node(request).await?)
     })?;
     let id = node
         .node_id

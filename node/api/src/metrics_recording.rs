@@ -76,7 +76,7 @@ fn conditions(services: &Services) -> BTreeSet<Condition> {
             add(
                 true,
                 format!("{node} does not answer"),
-                Some(format!("{node} is no longer missing")),
+                Some(format!("{node} answers again, or is being removed")),
             );
         }
     }

@@ -37,7 +37,7 @@ pub enum Error {
         level: u32,
     },
     /// A call would use more than a budget has.
-    #[error("the budget {name} is used up; {}", when(retry_after))]
+    #[error("the budget {name} {}", shortage(retry_after))]
     UsedUp {
         /// The budget.
         name: String,
@@ -71,10 +71,9 @@ pub enum Error {
     Cluster(aiex_coordinator::Error),
 }
 
-fn when(retry_after: &Option<Duration>) -> String {
+fn shortage(retry_after: &Option<Duration>) -> String {
     let Some(wait) = retry_after else {
-        return "the request exceeds the whole budget: ask for less, or for a larger budget"
-            .to_owned();
+        return "is smaller than this request: ask for less, or for a larger budget".to_owned();
     };
     let seconds = wait.as_millis().div_ceil(1_000).max(1);
     let (number, unit) = match seconds {
@@ -83,7 +82,7 @@ fn when(retry_after: &Option<Duration>) -> String {
         7_200..172_800 => (seconds.div_ceil(3_600), "h"),
         _ => (seconds.div_ceil(86_400), "days"),
     };
-    format!("try again in {number} {unit}")
+    format!("is used up; try again in {number} {unit}")
 }
 
 impl From<aiex_coordinator::Error> for Error {
@@ -115,8 +114,9 @@ mod tests {
             (7_200_001, "3 h"),
             (15 * 86_400_000 + 1, "16 days"),
         ] {
-            let text = when(&Some(Duration::from_millis(ms)));
-            assert_eq!(text, format!("try again in {expected}"), "{ms}");
+            let text = shortage(&Some(Duration::from_millis(ms)));
+            assert_eq!(text, format!("is used up; try again in {expected}"), "{ms}");
         }
+        assert!(shortage(&None).starts_with("is smaller than this request"));
     }
 }
