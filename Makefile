@@ -93,7 +93,7 @@ test: ## unit, crate and whole-system tests; ONLY=WORD picks by name, also slow 
 test-slow: ## most whole-system tests, pods, the browser, Gitea, SDKs, the oldest Elixir, a short chaos run
 	@tests/suite slow
 
-test-long: ## all other tests: random histories, large sessions, other assistants, every Elixir
+test-long: ## all other tests: random histories, large sessions, the longest ones, other assistants, every Elixir
 	@tests/suite long
 
 coverage: ## which lines of the Rust and Elixir code the tests run; fails below a floor
