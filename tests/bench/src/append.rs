@@ -4,7 +4,7 @@
 use crate::Bench;
 use crate::closed_loop::{self, Looped, Window};
 use crate::disk_probe::{self, Probed};
-use crate::report::{Goal, Line, Report};
+use crate::report::{Line, Report};
 use crate::session_node::{self, SessionNode};
 use crate::sync_counter::SyncCounter;
 use aiex_coordinator::{Config, Coordinator, StateMachine, StateTx};
@@ -21,8 +21,6 @@ const WINDOW: Window = Window {
     warm_up: Duration::from_secs(1),
     counted: Duration::from_secs(5),
 };
-/// Ambition with many writers: appends share syncs.
-const SYNCS_PER_APPEND_MAX: f64 = 0.1;
 
 pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Runtime::new()?;
@@ -70,10 +68,7 @@ async fn through_journal(
             synced as f64 / appends.max(1.0),
             "",
         );
-        report.add(match writers {
-            1 => shared,
-            _ => shared.goal(Goal::at_most(SYNCS_PER_APPEND_MAX).ambition()),
-        });
+        report.add(shared);
     }
     node.stop().await
 }

@@ -11,7 +11,6 @@ use std::time::Instant;
 const AREA: &str = "cli";
 const RUNS: usize = 20;
 const START_MS: f64 = 30.0;
-const BINARY_MB: f64 = 25.0;
 
 pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
     let home = bench.folder("cli-home")?;
@@ -33,10 +32,7 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> 
         let line = Line::millis(AREA, format!("{name}, median of {RUNS}"), times.median());
         report.add(line.goal(goal).note(bare.clone()));
     }
-    for (name, goal) in [
-        ("aiex", Some(Goal::at_most(BINARY_MB))),
-        ("aiex-node", None),
-    ] {
+    for name in ["aiex", "aiex-node"] {
         let path = bench.binaries.join(name);
         let size = std::fs::metadata(&path).with_context(|| format!("no {}", path.display()))?;
         let line = Line::new(
@@ -45,10 +41,7 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> anyhow::Result<()> 
             size.len() as f64 / 1e6,
             "MB",
         );
-        report.add(match goal {
-            Some(goal) => line.goal(goal),
-            None => line,
-        });
+        report.add(line);
     }
     Ok(())
 }

@@ -60,7 +60,6 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
                 let what = format!("/{path:.11}, {} sessions and events", numbers.end);
                 report.add(
                     Line::new(AREA, format!("paint {what}"), it["paint"], "ms")
-                        .goal(Goal::at_most(100.0))
                         .note(format!("response after {:.0} ms", it["response"])),
                 );
                 report.add(

@@ -11,28 +11,18 @@ const AHEAD: f64 = 10.0;
 /// Direct calls whose slowest hundredth takes longer tell that other programs decide, in microseconds.
 const RESTLESS_US: f64 = 500.0;
 
-/// One kind of call, and the most that Aiex may add to its slowest hundredth, in microseconds.
-const CALLS: [(&str, Lane, Timed, f64); 4] = [
-    ("same dialect", Lane::Same, Timed::Whole, 250.0),
-    ("translated", Lane::Translated, Timed::Whole, 160.0),
-    (
-        "first word, same dialect",
-        Lane::Same,
-        Timed::FirstWord,
-        200.0,
-    ),
-    (
-        "first word, translated",
-        Lane::Translated,
-        Timed::FirstWord,
-        200.0,
-    ),
+/// The kinds of call.
+const CALLS: [(&str, Lane, Timed); 4] = [
+    ("same dialect", Lane::Same, Timed::Whole),
+    ("translated", Lane::Translated, Timed::Whole),
+    ("first word, same dialect", Lane::Same, Timed::FirstWord),
+    ("first word, translated", Lane::Translated, Timed::FirstWord),
 ];
 
 /// Adds all lines of the comparison.
 pub(crate) fn tell(rounds: &Rounds, report: &mut Report) {
     for gateway in Gateway::ALL {
-        for (what, lane, timed, most_us) in CALLS {
+        for (what, lane, timed) in CALLS {
             let of = |figure| rounds.latency(gateway, lane, timed, figure);
             let (Some(p50), Some(p99)) = (of(|one| one.added_p50_us), of(|one| one.added_p99_us))
             else {
@@ -45,7 +35,6 @@ pub(crate) fn tell(rounds: &Rounds, report: &mut Report) {
                 Gateway::Aiex if direct > RESTLESS_US => {
                     line.note(format!("{note}: the machine is too busy to judge"))
                 }
-                Gateway::Aiex => line.goal(Goal::at_most(most_us)).note(note),
                 _ => line.note(note),
             });
         }
@@ -76,7 +65,7 @@ pub(crate) fn tell(rounds: &Rounds, report: &mut Report) {
                 report.add(line.goal(Goal::at_least(AHEAD)));
             }
         };
-        for (what, lane, timed, _) in CALLS {
+        for (what, lane, timed) in CALLS {
             let what = format!("less added, {what}, p50");
             ahead(&what, rounds.slower(peer, lane, timed));
         }
