@@ -59,7 +59,7 @@ fn session() -> Vec<SessionEvent> {
         ),
         event(
             3,
-            json!({"type": "tool_call_intended", "turn": 1, "call_id": "c", "name": "edit_file", "arguments": "{}"}),
+            json!({"type": "tool_call_intended", "turn": 1, "call_id": "c", "name": "edit_file", "arguments": r#"{"path": "lib/a.ex", "edits": [{"old": "a", "new": "b"}]}"#}),
         ),
         event(
             4,

@@ -27,8 +27,8 @@ pub(crate) fn transcript(events: &[SessionEvent], theme: Theme) -> String {
 
 /// Puts events into words, one after the other.
 pub(crate) struct Transcriber {
-    /// Of tools, by call.
-    names: HashMap<String, String>,
+    /// By call: the tool, and the call's headline.
+    names: HashMap<String, (String, String)>,
     theme: Theme,
 }
 
@@ -42,8 +42,14 @@ impl Transcriber {
 
     pub(crate) fn text(&mut self, recorded: &SessionEvent) -> Option<String> {
         match event_of(recorded)? {
-            Event::ToolCallIntended { call_id, name, .. } => {
-                self.names.insert(call_id, name);
+            Event::ToolCallIntended {
+                call_id,
+                name,
+                arguments,
+                ..
+            } => {
+                let line = aiex_tool_calls::headline(&name, &arguments);
+                self.names.insert(call_id, (name, line));
                 None
             }
             Event::NoteAdded { text, .. } => Some(note(&recorded.actor, &text, self.theme)),
@@ -74,7 +80,7 @@ pub(crate) fn note(actor: &str, text: &str, theme: Theme) -> String {
     format!("{heading} {}", printable(text).replace('\n', "\n  "))
 }
 
-fn part(event: &Event, names: &HashMap<String, String>, theme: Theme) -> Option<String> {
+fn part(event: &Event, names: &HashMap<String, (String, String)>, theme: Theme) -> Option<String> {
     match event {
         Event::TurnStarted {
             turn, task, model, ..
@@ -102,8 +108,11 @@ fn part(event: &Event, names: &HashMap<String, String>, theme: Theme) -> Option<
             verdict,
             ..
         } => {
-            let name = Some(names.get(call_id).unwrap_or(call_id))
-                .filter(|it| !aiex_contract::is_bookkeeping(it))?;
+            let name = match names.get(call_id) {
+                Some((tool, _)) if aiex_contract::is_bookkeeping(tool) => return None,
+                Some((_, headline)) => headline,
+                None => call_id,
+            };
             let (added, removed) = summary(changes);
             let counts = if changes.is_empty() {
                 String::new()
