@@ -117,6 +117,11 @@ fn one_reply_reads_the_graph_and_the_installed_documentation_on_every_elixir() -
         ),
         (
             "read_docs",
+            json!({"target": "cash"}),
+            "deps/cash/lib/cash.ex",
+        ),
+        (
+            "read_docs",
             json!({"target": "Enum.frequencies/1"}),
             "Returns a map with keys",
         ),

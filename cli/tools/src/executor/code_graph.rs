@@ -20,6 +20,7 @@ const SOURCES: [&str; 7] = [".leex", ".ex", ".exs", ".heex", ".eex", ".md", ".li
 const NO_MODULES: &[&str] = &[".git", "_build", "node_modules", "assets", "priv", "guides"];
 /// Unreadable sources that an answer names.
 const UNREAD_NAMED_MAX: usize = 5;
+const PACKAGE_FILES_NAMED_MAX: usize = 40;
 
 /// The project's sources, and what is missing among them.
 struct ReadSources {
@@ -69,6 +70,9 @@ impl Executor {
             return Ok(None);
         };
         let files = walk(root, &deps, WalkFilter::AllBut(NO_MODULES))?.files;
+        if let Some(text) = self.package_overview(&deps, wanted.target.trim(), &files) {
+            return Ok(Some(text));
+        }
         if let Some(name) = target.module.strip_prefix(':') {
             let end = format!("/{name}.erl");
             let found = files.iter().find(|it| it.as_str().ends_with(&end));
@@ -97,6 +101,35 @@ impl Executor {
             }
         }
         Ok(None)
+    }
+
+    /// Where to start reading a package; `None` when no dependency has this name.
+    fn package_overview(
+        &self,
+        deps: &WorkspacePath,
+        name: &str,
+        files: &[WorkspacePath],
+    ) -> Option<String> {
+        let mut own = Vec::from_iter(files.iter().filter(|it| {
+            it.relative_to(deps)
+                .split_once('/')
+                .is_some_and(|(package, file)| {
+                    package == name && [".md", ".ex", ".erl"].iter().any(|end| file.ends_with(end))
+                })
+        }));
+        own.sort_by_key(|it| it.as_str().matches('/').count());
+        let version = self.package_line(deps, own.first()?);
+        let named = Vec::from_iter(
+            own.iter()
+                .take(PACKAGE_FILES_NAMED_MAX)
+                .map(|it| it.as_str()),
+        );
+        Some(format!(
+            "{version}This is a package. Ask for one of its modules, or read a file ({} of {}):\n{}",
+            named.len(),
+            own.len(),
+            named.join("\n")
+        ))
     }
 
     /// `ecto 3.13.2`; only a package of Hex says its version.

@@ -71,6 +71,7 @@ pub use verification::{Baseline, Requested};
 
 const NO_HISTORY: &str =
     "the policy hides files, or a deny list does, so commands cannot see .git; use read_git";
+const BELOW_TOP: &str = "the project is below the repository's root, which a sandboxed command cannot see; use read_git";
 /// Time a command gets unless the call says otherwise.
 const COMMAND_DEFAULT: Duration = Duration::from_secs(120);
 /// Most words in `argv`, and bytes in them together.
@@ -264,7 +265,7 @@ impl Executor {
                 .command_limit(wanted.timeout_ms, COMMAND_DEFAULT),
         };
         let mut job = self.project_job(&start)?;
-        let misses_history = self.settle_history(&mut job, &parts, &mixfile);
+        let no_history = self.settle_history(&mut job, &parts, &mixfile);
         job.services.extend(self.background.ports());
         self.lend_scratch(&mut job);
         self.lend_needs(&mut job);
@@ -285,8 +286,8 @@ impl Executor {
             true => self.run_job(&wanted.argv.join(" "), &job),
             false => self.run_online(&wanted.argv, job, trail),
         }?;
-        if misses_history {
-            finished.remark(NO_HISTORY);
+        if let Some(why) = no_history {
+            finished.remark(why);
         }
         self.remark_on_programs(&parts, &mut finished);
         let blocked = ((is_task || starts_mix) && !finished.succeeded())
@@ -309,15 +310,25 @@ impl Executor {
             .for_each(|it| finished.remark(&it));
     }
 
-    /// Hides Git's directories, which hold closed files too, or lends those of a worktree or a submodule. True when the
+    /// Hides Git's directories, which hold closed files too, or lends those of a worktree or a submodule. Says why, if the
     /// command runs Git and does not get them.
-    fn settle_history(&self, job: &mut Job, parts: &[Vec<String>], mixfile: &str) -> bool {
+    fn settle_history(
+        &self,
+        job: &mut Job,
+        parts: &[Vec<String>],
+        mixfile: &str,
+    ) -> Option<&'static str> {
         let runs_git = parts.iter().any(|words| words[0] == "git");
         let hides = (self.rules.hides_history
             || self.sandbox().tier() == Tier::Bubblewrap && self.has_denied_file(false))
             && (runs_git || !mixfile::runs_git(mixfile));
         let (root, directories) = (&self.config.project_root, self.git_directories());
         let own = root.join(".git");
+        let is_below_top = directories.first().is_some_and(|it| *it != own)
+            && matches!(
+                self.sandbox().tier(),
+                Tier::Bubblewrap | Tier::Landlock | Tier::Seatbelt
+            );
         if hides {
             job.mounts
                 .retain(|it| it.to == own || !directories.contains(&it.to));
@@ -328,7 +339,9 @@ impl Executor {
             job.mounts
                 .splice(..0, outside.map(|it| Mount::same(it, Access::Read)));
         }
-        runs_git && hides
+        let why = hides.then_some(NO_HISTORY);
+        why.or(is_below_top.then_some(BELOW_TOP))
+            .filter(|_| runs_git)
     }
 
     /// Says why a command may not start.

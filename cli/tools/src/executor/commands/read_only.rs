@@ -79,15 +79,15 @@ impl Executor {
         }) {
             mount.access = Access::Read;
         }
-        let misses_history = self.settle_history(&mut job, &parts, &self.top_mixfile());
+        let no_history = self.settle_history(&mut job, &parts, &self.top_mixfile());
         job.services.clear();
         job.env.retain(|(name, _)| !self.is_granted_variable(name));
         job.env.push(("MIX_ENV".to_owned(), "test".to_owned()));
         job.env.extend(wanted.harmless_variables());
         self.lend_scratch(&mut job);
         let mut finished = self.run_job(&wanted.argv.join(" "), &job)?;
-        if misses_history {
-            finished.remark(super::NO_HISTORY);
+        if let Some(why) = no_history {
+            finished.remark(why);
         }
         self.remark_on_programs(&parts, &mut finished);
         self.remark_on_private_files(&argv.join(" "), &mut finished);

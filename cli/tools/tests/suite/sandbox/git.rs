@@ -74,6 +74,12 @@ fn changes_and_history_are_read_also_below_the_top_of_a_repository() {
         }
         let outcome = project.run("read_git", json!({"command": "log", "revision": "nope"}));
         check_outcome(&outcome, ToolStatus::Failed, "'nope'");
+        let outcome = project.run("run_command", json!({"argv": ["git", "log"]}));
+        assert_eq!(
+            outcome.output.contains("use read_git"),
+            top == "..",
+            "{outcome:?}"
+        );
     }
 }
 
