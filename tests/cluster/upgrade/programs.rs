@@ -33,12 +33,18 @@ fn settings_of_the_earlier_release_keep_their_meaning() -> Result<()> {
     let then = dump(&earlier("aiex-node")?, &[])?;
     std::fs::write(&file, &then)?;
     let config = [OsStr::new("--config"), file.as_os_str()];
-    // Today's models think for longer than these allowed by default.
+    // Today's models think and work for longer than these allowed by default.
     let lengthened = [
         "first_byte_ms ",
         "first_output_ms ",
         "silence_ms ",
         "total_ms ",
+        "model_calls_max ",
+        "tool_calls_max ",
+        "turn_tokens_max ",
+        "turn_ms_max ",
+        "prompt_tokens_max ",
+        "output_tokens_max ",
     ];
     for (now, changed) in [
         (dump(&binary("aiex-node")?, &config)?, &[][..]),
