@@ -15,7 +15,8 @@ impl PlacementTable {
         if let Some(known) = self.nodes.iter().find(|node| node.instance == instance) {
             return Ok((self.with_facts(known.id, facts)?, known.id));
         }
-        self.check_level(&facts)?;
+        let levels = self.nodes.iter().map(|node| node.facts.feature_level);
+        self.check_level(&facts, levels.fold(self.feature_level + 2, u32::max))?;
         let highest = self.nodes.iter().map(|node| node.id.0).max();
         let id = NodeId(highest.unwrap_or_default() + 1);
         let mut next = self.next();
@@ -35,7 +36,8 @@ impl PlacementTable {
     pub fn with_facts(&self, node: NodeId, facts: NodeFacts) -> Result<Self, Error> {
         let mut next = self.next();
         let entry = next.member_mut(node)?;
-        self.check_level(&facts)?;
+        // However far ahead it is: the level can be raised only after all members have told theirs.
+        self.check_level(&facts, u32::MAX)?;
         entry.facts = facts;
         Ok(next)
     }
@@ -141,10 +143,10 @@ impl PlacementTable {
         }
     }
 
-    /// An older release cannot read what the others may already write; a much newer one writes what they cannot read.
-    fn check_level(&self, facts: &NodeFacts) -> Result<(), Error> {
+    /// An older release cannot read what the others may already write.
+    fn check_level(&self, facts: &NodeFacts, highest: u32) -> Result<(), Error> {
         let (node, cluster) = (facts.feature_level, self.feature_level);
-        if (cluster..=cluster + 2).contains(&node) {
+        if (cluster..=highest).contains(&node) {
             return Ok(());
         }
         Err(Error::FeatureLevel { node, cluster })

@@ -108,7 +108,7 @@ fn only_neighbouring_releases_run_together() {
         );
         assert_eq!(
             table.with_facts(NodeId(1), facts(level)).is_ok(),
-            fits,
+            level >= 3,
             "level {level}"
         );
     }
@@ -121,6 +121,14 @@ fn only_neighbouring_releases_run_together() {
     assert_eq!(upgraded.at_level(5), Err(Error::Behind { node: NodeId(1) }));
     let newer = table.with_facts(NodeId(1), facts(5)).unwrap();
     assert_eq!(newer.at_level(5).unwrap().feature_level, 5);
+}
+
+#[test]
+fn a_cluster_whose_level_was_never_raised_can_grow_and_catch_up() {
+    let upgraded = alone().with_facts(NodeId(1), facts(7)).unwrap();
+    assert!(upgraded.admitted([7; 16], facts(8)).is_err());
+    let (grown, _) = upgraded.admitted([7; 16], facts(7)).unwrap();
+    assert_eq!(grown.at_level(7).unwrap().feature_level, 7);
 }
 
 #[test]
