@@ -4,6 +4,7 @@
 //! (see [`prepare`]). Answers are made as fast as they are read, so a slow reader holds no memory.
 
 use crate::client_tls::ClientTls;
+use crate::load_shedding::NEW_WORK_CALLS_MAX;
 use crate::tasks;
 use axum::Router;
 use axum::body::Body;
@@ -25,6 +26,9 @@ use tower::ServiceExt;
 
 /// Most connections at once; more wait in the kernel's queue.
 const CONNECTIONS_MAX: usize = 16_384;
+/// Calls of one connection. Above what the node admits: further ones queue in the client, where nothing refuses them, and
+/// the calls of running turns wait behind them.
+const STREAMS_MAX: u32 = 2 * NEW_WORK_CALLS_MAX as u32;
 /// Longest time for the headers of a request, and for none between two of them.
 const HEADERS_WITHIN: Duration = Duration::from_secs(60);
 
@@ -128,7 +132,10 @@ async fn serve_connection(
         .http1()
         .timer(TokioTimer::new())
         .header_read_timeout(headers_within);
-    builder.http2().timer(TokioTimer::new());
+    builder
+        .http2()
+        .timer(TokioTimer::new())
+        .max_concurrent_streams(STREAMS_MAX);
     let service = TowerToHyperService::new(service);
     let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), service));
     // the protocol's own limit begins when the protocol is known, which takes a few bytes
@@ -191,6 +198,31 @@ mod tests {
             // a reset is an end, too
             let _ended = client.read_to_end(&mut answer).await;
             assert!(!answer.starts_with(b"HTTP/1.1 200"), "{said:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn one_connection_carries_enough_calls_to_be_refused() {
+        let calls = NEW_WORK_CALLS_MAX + 1;
+        let all_arrived = Arc::new(tokio::sync::Barrier::new(calls));
+        let wait = async move || all_arrived.wait().await.is_leader().to_string();
+        let router = Router::new().route("/", get(wait));
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = format!("http://{}", listener.local_addr().unwrap());
+        let channel = tonic::transport::Endpoint::from_shared(address)
+            .unwrap()
+            .connect_lazy();
+        let call = |_| {
+            channel
+                .clone()
+                .oneshot(http::Request::new(tonic::body::Body::empty()))
+        };
+        let answers = futures_util::future::try_join_all((0..calls).map(call));
+        tokio::select! {
+            () = serve(listener, None, router, CancellationToken::new()) => panic!("the port closed"),
+            answers = tokio::time::timeout(HEADERS_WITHIN, answers) => {
+                assert!(answers.unwrap().unwrap().iter().all(|it| it.status() == 200));
+            }
         }
     }
 

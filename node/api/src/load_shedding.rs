@@ -9,6 +9,7 @@ use tower::retry::budget::TpsBudget;
 
 /// What a refused caller is told to wait.
 pub(crate) const RETRY_AFTER: Duration = Duration::from_secs(1);
+pub(crate) const NEW_WORK_CALLS_MAX: usize = 512;
 const PROBE_EVERY: Duration = Duration::from_millis(500);
 /// The least of so many delays counts: a burst passes, a standing queue does not.
 const PROBES: usize = 4;
@@ -38,7 +39,7 @@ impl Deferrable {
     const fn limits(self) -> (&'static str, usize, u64) {
         match self {
             Self::Lists => ("lists", 256, 100),
-            Self::NewWork => ("new_work", 512, 250),
+            Self::NewWork => ("new_work", NEW_WORK_CALLS_MAX, 250),
         }
     }
 }
