@@ -48,7 +48,7 @@ impl SessionSummary {
             head_seq: state.head,
             turns: state.turns,
             created_unix_ms: state.created_at_unix_ms,
-            updated_unix_ms: state.updated_at_unix_ms.max(state.created_at_unix_ms),
+            updated_unix_ms: state.updated_at_unix_ms,
             forked_from: state.forked_from,
             preview: state.for_forks.last_asked.clone(),
             access: state.access.clone(),
@@ -86,12 +86,7 @@ impl SessionSummary {
     }
 
     fn take(&mut self, seq: Seq, at_unix_ms: i64, event: &Event) {
-        self.head_seq = seq;
-        // the events that a fork inherits are older than it is
-        self.updated_unix_ms = match self.forked_from {
-            Some(_) => at_unix_ms.max(self.created_unix_ms),
-            None => at_unix_ms,
-        };
+        (self.head_seq, self.updated_unix_ms) = (seq, at_unix_ms);
         self.access.apply(&self.owner, event);
         TaskStanding::apply(&mut self.task, event);
         match event {

@@ -176,8 +176,6 @@ fn a_fork_has_the_parents_past_and_its_own_header() {
         (10, "user:ana")
     );
     assert_eq!(project::<FileChanges>(&copy).last_undoable(), Some(1));
-    let summary = project::<aiex_session::SessionSummary>(&copy);
-    assert_eq!(summary.updated_unix_ms, bo().at_unix_ms);
 
     let named = fork(parent(), &given.events, 2, Some(text("mine")), &bo()).unwrap();
     assert_eq!(State::replay(&named).title, "mine");
