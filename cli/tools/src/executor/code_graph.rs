@@ -71,6 +71,7 @@ impl Executor {
         };
         let files = walk(root, &deps, WalkFilter::AllBut(NO_MODULES))?.files;
         if let Some(text) = self.package_overview(&deps, wanted.target.trim(), &files) {
+            trail.allowed("read", deps.as_str(), text.len() as u64);
             return Ok(Some(text));
         }
         if let Some(name) = target.module.strip_prefix(':') {
