@@ -3,8 +3,10 @@
 use crate::client::Client;
 use crate::retry::Backoff;
 use crate::{Error, Token};
-use aiex_proto::code::{CODE_HEADER, RETRY_AFTER_HEADER};
+use aiex_proto::code::{CODE_HEADER, ErrorCode, RETRY_AFTER_HEADER};
+use std::any::type_name;
 use std::time::Duration;
+use tokio::time::Instant;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 use tower::retry::budget::Budget as _;
@@ -22,6 +24,16 @@ const RETRY_DELAY_MS_MAX: u64 = 2_000;
 /// Longest wait that a node can ask for.
 const RETRY_AFTER_MS_MAX: u64 = 10_000;
 
+/// Whether a call may be repeated, and how long it may take.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CallMode {
+    Idempotent,
+    /// The same for a call that copies a session, and takes as long as that is.
+    Copying,
+    /// It may have taken effect even when it fails.
+    Once,
+}
+
 /// A try that failed.
 struct FailedTry {
     error: Error,
@@ -29,6 +41,23 @@ struct FailedTry {
     is_refusal: bool,
     /// What an overloaded node said.
     retry_after_ms: Option<u64>,
+}
+
+impl FailedTry {
+    /// Counts as overload, so that it is repeated only within the budget.
+    fn never_sent(timeout_ms: u64) -> Self {
+        Self {
+            error: Error::new(
+                ErrorCode::Unavailable,
+                format!(
+                    "the call waited {timeout_ms} ms behind others of this client, and was not sent"
+                ),
+                "make fewer calls at once; if it persists, see docs/runbooks/overloaded.md",
+            ),
+            is_refusal: true,
+            retry_after_ms: Some(0),
+        }
+    }
 }
 
 impl From<Error> for FailedTry {
@@ -96,44 +125,43 @@ impl Client {
         M: Clone,
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
-        self.repeated(self.config().call_timeout_ms, message, call)
+        self.call(CallMode::Idempotent, type_name::<M>(), message, call)
             .await
     }
 
-    /// The same for a call that copies a session, and takes as long as that is.
-    pub(crate) async fn copying<M, R, F>(&self, message: M, call: F) -> Result<R, Error>
-    where
-        M: Clone,
-        F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
-    {
-        self.repeated(self.copy_timeout_ms(), message, call).await
-    }
-
-    /// Runs such a call once.
+    /// Runs a call that copies a session, once.
     pub(crate) async fn copying_once<M, R, F>(&self, message: M, call: F) -> Result<R, Error>
     where
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
-        self.attempt(&self.call_ids(), self.copy_timeout_ms(), message, &call)
+        let (ids, timeout_ms) = (self.call_ids(), self.timeout_ms(CallMode::Copying));
+        self.attempt(type_name::<M>(), &ids, timeout_ms, message, &call)
             .await
             .map_err(|it| it.error)
     }
 
-    fn copy_timeout_ms(&self) -> u64 {
-        self.config().call_timeout_ms.saturating_mul(COPY_TIMEOUTS)
-    }
-
-    async fn repeated<M, R, F>(&self, timeout_ms: u64, message: M, call: F) -> Result<R, Error>
+    /// Calls of one `kind` share a place in the [queue](crate::call_queue).
+    pub(crate) async fn call<M, R, F>(
+        &self,
+        mode: CallMode,
+        kind: &'static str,
+        message: M,
+        call: F,
+    ) -> Result<R, Error>
     where
         M: Clone,
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
-        let (ids, began) = (self.call_ids(), tokio::time::Instant::now());
+        let (ids, began, timeout_ms) = (self.call_ids(), Instant::now(), self.timeout_ms(mode));
         let mut backoff = Backoff::new(RETRY_BASE_MS, RETRY_DELAY_MS_MAX);
         loop {
-            match self.attempt(&ids, timeout_ms, message.clone(), &call).await {
+            match self
+                .attempt(kind, &ids, timeout_ms, message.clone(), &call)
+                .await
+            {
                 Err(failed)
                     if failed.error.retryable
+                        && mode != CallMode::Once
                         && (began.elapsed() < self.patience && failed.retry_after_ms.is_none()
                             || backoff.attempts() + 1 < ATTEMPTS_MAX
                                 && (!failed.is_refusal || self.retries().withdraw())) =>
@@ -148,23 +176,17 @@ impl Client {
         }
     }
 
-    /// Runs a call once: it may have taken effect even when this fails.
-    pub(crate) async fn once<M, R, F>(&self, message: M, call: F) -> Result<R, Error>
-    where
-        F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
-    {
-        self.attempt(
-            &self.call_ids(),
-            self.config().call_timeout_ms,
-            message,
-            &call,
-        )
-        .await
-        .map_err(|it| it.error)
+    fn timeout_ms(&self, mode: CallMode) -> u64 {
+        let usual = self.config().call_timeout_ms;
+        match mode {
+            CallMode::Idempotent | CallMode::Once => usual,
+            CallMode::Copying => usual.saturating_mul(COPY_TIMEOUTS),
+        }
     }
 
     async fn attempt<M, R, F>(
         &self,
+        kind: &'static str,
         ids: &CallIds,
         timeout_ms: u64,
         message: M,
@@ -173,19 +195,15 @@ impl Client {
     where
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
-        let in_flight =
-            self.pushback()
-                .enter(std::any::type_name::<M>())
-                .map_err(|(error, wait)| FailedTry {
-                    error,
-                    is_refusal: true,
-                    retry_after_ms: Some(wait.as_millis() as u64),
-                })?;
+        let timeout = Duration::from_millis(timeout_ms);
+        let in_flight = tokio::time::timeout(timeout, self.queue().enter(kind))
+            .await
+            .map_err(|_| FailedTry::never_sent(timeout_ms))?;
         let (channel, generation) = self.channel().await?;
         let mut request = ids.request(message);
-        let timeout = Duration::from_millis(timeout_ms);
         request.set_timeout(timeout);
-        let answer = match tokio::time::timeout(timeout, call(channel, request)).await {
+        // boxed, so that calls that wait do not pay for its size
+        let answer = match tokio::time::timeout(timeout, Box::pin(call(channel, request))).await {
             Ok(answer) => answer.map(Response::into_inner).map_err(FailedTry::from),
             Err(_) => Err(Error::unreachable(format!(
                 "the node gave no answer within {timeout_ms} ms"
@@ -196,12 +214,11 @@ impl Client {
             Ok(_) => self.retries().deposit(),
             // a new connection would only be more work for an overloaded cluster
             Err(FailedTry {
-                error,
                 retry_after_ms: Some(ms),
                 ..
             }) => {
                 let wait = Duration::from_millis(RETRY_AFTER_MS_MAX.min(*ms));
-                in_flight.refused(error.clone(), tokio::time::Instant::now() + wait);
+                in_flight.refused(Instant::now() + wait);
             }
             Err(failed) if failed.error.retryable => {
                 self.forget(generation).await;

@@ -10,10 +10,10 @@ pub use backup_calls::BackupEnd;
 pub use console_calls::WatchedSession;
 
 use crate::call::CallIds;
+use crate::call_queue::CallQueue;
 use crate::dial::dial;
 use crate::endpoints::Endpoints;
 use crate::note_stream::NoteMerger;
-use crate::pushback::Pushback;
 use crate::{Error, Token};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::admin_client::AdminClient;
@@ -102,7 +102,7 @@ struct ClientState {
     notes: NoteMerger,
     /// Of all calls that a node has refused: ten a second, and a fifth of those that succeeded.
     retries: TpsBudget,
-    pushback: Pushback,
+    queue: CallQueue,
 }
 
 /// The addresses and the one live connection, which ends when a call finds it broken.
@@ -148,7 +148,7 @@ impl Client {
                 link,
                 notes: NoteMerger::default(),
                 retries: TpsBudget::default(),
-                pushback: Pushback::default(),
+                queue: CallQueue::default(),
             }),
         };
         client.channel().await?;
@@ -186,8 +186,8 @@ impl Client {
         &self.inner.retries
     }
 
-    pub(crate) fn pushback(&self) -> &Pushback {
-        &self.inner.pushback
+    pub(crate) fn queue(&self) -> &CallQueue {
+        &self.inner.queue
     }
 
     pub(crate) fn notes(&self) -> &NoteMerger {
@@ -257,7 +257,7 @@ macro_rules! unary {
             /// # Errors
             /// What the node refused, or `Unavailable` after the last retry.
             pub async fn $call(&self, message: $message) -> Result<$reply, Error> {
-                use $crate::encoded_call::{CallMode, undecodable};
+                use $crate::{call::CallMode, encoded_call::undecodable};
                 let (client, method) = (stringify!($client), stringify!($call));
                 let encoded = prost::Message::encode_to_vec(&message).into();
                 let reply = self.call_encoded(CallMode::$mode, client, method, encoded).await?;

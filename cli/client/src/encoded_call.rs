@@ -1,6 +1,7 @@
 //! Unary calls on encoded messages. The generated clients would compile the whole gRPC stack once for each method.
 
 use crate::Error;
+use crate::call::CallMode;
 use crate::client::{Client, MESSAGE_BYTES_MAX};
 use bytes::{Buf as _, BufMut as _, Bytes};
 use futures_util::future::BoxFuture;
@@ -9,32 +10,18 @@ use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 
-/// Whether a call may be repeated, and how long it may take. See the methods of the same names.
-#[derive(Clone, Copy)]
-pub(crate) enum CallMode {
-    Idempotent,
-    Copying,
-    Once,
-}
-
 impl Client {
     /// Calls what the generated `client` calls in its function `method`.
     pub(crate) fn call_encoded(
         &self,
         mode: CallMode,
         client: &str,
-        method: &str,
+        method: &'static str,
         message: Bytes,
     ) -> BoxFuture<'_, Result<Bytes, Error>> {
         let path = method_path(client, method);
         let call = move |channel, request| send(channel, path.clone(), request);
-        Box::pin(async move {
-            match mode {
-                CallMode::Idempotent => self.idempotent(message, call).await,
-                CallMode::Copying => self.copying(message, call).await,
-                CallMode::Once => self.once(message, call).await,
-            }
-        })
+        Box::pin(self.call(mode, method, message, call))
     }
 }
 

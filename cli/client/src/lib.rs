@@ -4,6 +4,7 @@
 //! clone of its [`Client`]; a [`SessionStream`] ends when it is dropped, which detaches and never ends the session.
 
 mod call;
+mod call_queue;
 mod client;
 mod credentials;
 mod dial;
@@ -11,7 +12,6 @@ mod encoded_call;
 mod endpoints;
 mod error;
 mod note_stream;
-mod pushback;
 mod recorded_event;
 mod retry;
 mod session_stream;
