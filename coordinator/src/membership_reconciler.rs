@@ -16,7 +16,7 @@ use aiex_placement::{
     metadata_members, next_reconfiguration,
 };
 use aiex_storage::GroupId;
-use futures_util::{StreamExt, stream};
+use futures_util::{StreamExt, future::join_all, stream};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::{
@@ -140,9 +140,9 @@ impl MembershipReconciler {
             alive: alive.map(|(node, _)| *node).collect(),
             draining: self.local.draining(table),
         };
-        // Usually there is nothing to do, so that no node has to be asked for its blobs.
-        if next_reconfiguration(&view).is_some() && id != METADATA {
-            view.with_all_blobs = self.followers_with_all_blobs(ShardId(id.0), &view).await;
+        // Usually there is nothing to do, so that no node has to be asked.
+        if next_reconfiguration(&view).is_some() {
+            view.with_all_blobs = self.followers_with_all_blobs(id, &view).await;
         }
         let Some(step) = next_reconfiguration(&view) else {
             return;
@@ -192,23 +192,26 @@ impl MembershipReconciler {
         Ok(())
     }
 
+    /// The metadata group has no blobs, but is asked too: gossip takes seconds to notice a silent node, and a change that
+    /// counts on one can cost the group its quorum.
     async fn followers_with_all_blobs(
         &self,
-        shard: ShardId,
+        id: GroupId,
         view: &GroupView<'_>,
     ) -> BTreeSet<NodeId> {
+        let request = &PeerRequest::HasAllBlobs {
+            shard: ShardId(id.0),
+        };
         let others = view
             .voters
             .union(&view.learners)
             .filter(|node| **node != view.leader);
-        let mut with_all_blobs = BTreeSet::new();
-        for node in others.filter(|node| view.alive.contains(node)) {
-            let request = PeerRequest::HasAllBlobs { shard };
-            let answer = self.local.ask(*node, &request, &[], RESPONSE_TIMEOUT).await;
-            if let Ok((PeerResponse::HasAllBlobs(true), _)) = answer {
-                with_all_blobs.insert(*node);
-            }
-        }
-        with_all_blobs
+        let alive = others.filter(|node| view.alive.contains(node));
+        let answers = alive.map(|node| async move {
+            let answer = self.local.ask(*node, request, &[], RESPONSE_TIMEOUT).await;
+            let has_all = matches!(answer, Ok((PeerResponse::HasAllBlobs(has_all), _)) if has_all || id == METADATA);
+            has_all.then_some(*node)
+        });
+        join_all(answers).await.into_iter().flatten().collect()
     }
 }

@@ -59,7 +59,7 @@ pub enum Error {
     },
     /// The node's program is too old or too new for the others.
     #[error(
-        "this node's release is incompatible: the cluster runs at feature level {cluster} and accepts nodes of level {cluster} and the next two; this node has level {node}: upgrade in smaller steps"
+        "this node's release is incompatible: the cluster runs at feature level {cluster} and accepts nodes from that level up to two more, or up to that of its newest member; this node has level {node}: upgrade in smaller steps"
     )]
     FeatureLevel {
         /// What the node has.

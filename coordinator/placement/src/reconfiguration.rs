@@ -37,7 +37,7 @@ pub struct GroupView<'a> {
     pub last_index: u64,
     /// The last log entry that each follower has.
     pub match_index: BTreeMap<NodeId, u64>,
-    /// Followers that have all blobs.
+    /// Followers that said just now that they have all blobs.
     pub with_all_blobs: BTreeSet<NodeId>,
     /// Nodes that answer.
     pub alive: BTreeSet<NodeId>,

@@ -85,6 +85,7 @@ fn simulate(seed: u64) {
     let verdict = match name.as_str() {
         "restart_within_lease" => scenarios::restart_within_lease(&mut world),
         "draining_candidate" => scenarios::draining_candidate(&mut world),
+        "shrink_beside_silence" => scenarios::shrink_beside_silence(&mut world),
         "failover" => scenarios::failover(&mut world),
         other => panic!("there is no scenario {other}"),
     };
@@ -159,6 +160,11 @@ fn a_failover_takes_a_bounded_time() {
 #[test]
 fn a_draining_node_leaves_an_election_to_the_others() {
     play_seeds(scenario_seeds(), Some("draining_candidate"));
+}
+
+#[test]
+fn a_group_does_not_shrink_onto_a_silent_node() {
+    play_seeds(scenario_seeds(), Some("shrink_beside_silence"));
 }
 
 /// A scenario has few ways to go, so it gets one seed for each hundred of the storm.

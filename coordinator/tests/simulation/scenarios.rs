@@ -116,6 +116,31 @@ pub(crate) fn draining_candidate(world: &mut World) -> String {
     "3 elections".to_owned()
 }
 
+/// One follower of the metadata group falls silent, and the other is decommissioned before gossip has noticed. The group
+/// keeps its three voters, and so its quorum, until the silent one is back.
+pub(crate) fn shrink_beside_silence(world: &mut World) -> String {
+    let leader = world.index_of(world.leader().expect("a leader"));
+    let (silent, leaving) = ((leader + 1) % 3, (leader + 2) % 3);
+    let id = world.nodes[leaving].id.expect("a member");
+    cut(world, silent, &[leader, leaving]);
+    ask(world, leader, |handle| async move {
+        handle.decommission(id).await
+    });
+    world.pass(5_000);
+    let mut written = ask(world, leader, |handle| async move {
+        handle.drain(id, true).await
+    });
+    world.pass(2_000);
+    let written = written.try_recv();
+    assert!(
+        matches!(written, Ok(Ok(()))),
+        "the metadata group took no write: {written:?}"
+    );
+    world.network.set_weather(Weather::default());
+    let left = world.until(REST_MS, "the node has left", World::is_settled);
+    format!("the node left {left} ms after the silence")
+}
+
 /// Waits until a node other than `old` leads the shard of `book` and has acknowledged `note`; returns how long that took.
 fn write_after_failover(world: &mut World, old: usize, book: Book, note: u64, limit: u64) -> u64 {
     let begun = now_ms();

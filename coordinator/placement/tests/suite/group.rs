@@ -76,11 +76,20 @@ impl Group {
         &self.voters() | &self.membership.learners
     }
 
-    /// Size of the smallest set of voters that still counts, or may again if the leader falls.
+    /// Size of the smallest set of voters that still counts, may again if the leader falls, or will in a moment: no check
+    /// can see a fault that comes between itself and the change.
     pub(crate) fn fewest_voters(&self) -> usize {
         let before = self.uncommitted.iter().map(|(before, _)| before);
         let configs = before.chain([&self.membership]).flat_map(|m| &m.configs);
-        configs.map(BTreeSet::len).min().unwrap_or_default()
+        let decided = self.decided.iter().filter_map(|it| match &it.step {
+            Reconfiguration::SetVoters(goal) => Some(goal),
+            _ => None,
+        });
+        configs
+            .chain(decided)
+            .map(BTreeSet::len)
+            .min()
+            .unwrap_or_default()
     }
 
     fn has(&self, node: NodeId) -> u64 {
