@@ -33,6 +33,8 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 const TELL_EVERY: Duration = Duration::from_secs(10);
 /// Pause after every member has refused.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
+/// The highest feature level that a member of 0.1.0 admits.
+const LEVEL_AFTER_FIRST_RELEASE: u32 = 3;
 /// A hint for the operator of a node that no member admits.
 pub const JOIN_HINT: &str = "check that cluster.join names a running member and that all nodes have the same secret (docs/operations.md)";
 
@@ -99,19 +101,20 @@ pub(crate) async fn ask(
     directory: &Path,
     facts: &NodeFacts,
 ) -> Result<Option<JoinResponse>, Error> {
-    match ask_as(settings, directory, facts.clone()).await {
-        // Members of 0.1.0 admit only the level after theirs. The node corrects its entry once it is in.
-        Err(Error::NotAdmitted { reasons }) if reasons.contains("feature level") => {
-            let feature_level = facts.feature_level - 1;
+    let answer = ask_as(settings, directory, facts.clone()).await;
+    // Members of 0.1.0 admit only the level after theirs. The node corrects its entry once it is in.
+    if matches!(&answer, Err(Error::NotAdmitted { reasons }) if reasons.contains("feature level")) {
+        for feature_level in (LEVEL_AFTER_FIRST_RELEASE..facts.feature_level).rev() {
             let earlier = NodeFacts {
                 feature_level,
                 ..facts.clone()
             };
-            let again = ask_as(settings, directory, earlier).await;
-            again.map_err(|_| Error::NotAdmitted { reasons })
+            if let Ok(admitted) = ask_as(settings, directory, earlier).await {
+                return Ok(admitted);
+            }
         }
-        other => other,
     }
+    answer
 }
 
 async fn ask_as(

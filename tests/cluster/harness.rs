@@ -1,6 +1,6 @@
 //! A cluster, a project of one file, and a user who can go to any node.
 
-use aiex_tests::{Cluster, CommandLine, Ran, binary, wait_until};
+use aiex_tests::{Cluster, CommandLine, Node, Ran, binary, wait_until};
 use anyhow::{Context, Result};
 use serde_json::Value;
 use std::path::Path;
@@ -24,16 +24,34 @@ impl World {
 
     /// The same, with `program` as every node.
     pub(crate) fn settled_as(program: &Path) -> Result<Self> {
+        let world = Self::started_as(program, 3)?;
+        world.wait_until_shared()?;
+        Ok(world)
+    }
+
+    pub(crate) fn started_as(program: &Path, nodes: usize) -> Result<Self> {
         let home = tempfile::tempdir()?;
         let project = home.path().join("shop/lib");
         std::fs::create_dir_all(&project)?;
         std::fs::write(home.path().join("shop/.aiex.toml"), "")?;
         let source = "defmodule Shop.Price do\n  def net(gross), do: gross / 1.19\nend\n";
         std::fs::write(project.join("price.ex"), source)?;
-        let cluster = Cluster::start_as(program, home.path(), 3, None)?;
-        let world = Self { cluster, home };
-        world.wait_until_shared()?;
-        Ok(world)
+        let cluster = Cluster::start_as(program, home.path(), nodes, None)?;
+        Ok(Self { cluster, home })
+    }
+
+    /// Starts one more node, of this release.
+    pub(crate) fn add_node(&mut self) -> Result<()> {
+        let home = self
+            .home
+            .path()
+            .join(format!("n{}", self.cluster.nodes.len() + 1));
+        std::fs::create_dir_all(&home)?;
+        let secret = self.home.path().join("cluster.secret");
+        let members = Vec::from_iter(&self.cluster.nodes);
+        let node = Node::member(&binary("aiex-node")?, &home, &secret, &members, None)?;
+        self.cluster.nodes.push(node);
+        Ok(())
     }
 
     /// Waits until all three nodes hold every shard and lead some.

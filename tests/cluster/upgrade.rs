@@ -78,6 +78,15 @@ fn a_cluster_is_upgraded_and_rolled_back_node_by_node_while_it_is_used() -> Resu
     finish_the_upgrade(&mut world, id)
 }
 
+#[test]
+#[ignore = "needs the program of an earlier release, which `make upgrade` builds"]
+fn a_new_node_of_this_release_joins_earlier_ones() -> Result<()> {
+    let mut world = World::started_as(&earlier("aiex-node")?, 2)?;
+    world.add_node()?;
+    world.wait_until_shared()?;
+    world.run(2, &["ask", "Shop.Price"])?.expect(0).map(drop)
+}
+
 /// Raises the feature level: what was written before stays readable, and the audit log begins.
 fn finish_the_upgrade(world: &mut World, session: &str) -> Result<()> {
     let note = |world: &World, node, text| {
