@@ -18,5 +18,6 @@ mod viewer;
 
 pub use assets::assets;
 pub use config::{Config, ConsoleUrl, NodeAccess};
+pub use heavy_work::at_low_priority;
 pub use live::{Revisions, Topic};
 pub use routes::pages;

@@ -3,6 +3,7 @@
 use crate::grpc::session_service::SessionService;
 use aiex_agent::IndexedSources;
 use aiex_analysis::{dependencies, findings, metrics};
+use aiex_console::at_low_priority;
 use aiex_context::ProjectIndex;
 use aiex_governance::{Refusal, blocking};
 use aiex_proto::v1;
@@ -48,14 +49,18 @@ pub(super) async fn show(
         .await?;
     let workspaces = Arc::clone(&services.workspaces);
     let maps = maps.0.clone();
-    blocking(move || {
+    let (runtime, span) = (tokio::runtime::Handle::current(), tracing::Span::current());
+    let work = move || {
+        // files may have to be fetched from other nodes
+        let _context = (runtime.enter(), span.enter());
         let index = workspaces.index(&workspace)?;
         Ok(match wanted.query.trim() {
             "" => maps.get_with(workspace, || map(&index)),
             query => search(&index, query),
         })
-    })
-    .await?
+    };
+    // the threads that build the index inherit the priority
+    blocking(move || at_low_priority(work)).await?
 }
 
 fn map(index: &ProjectIndex) -> v1::ShowCodeReply {

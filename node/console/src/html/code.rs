@@ -21,6 +21,11 @@ pub(crate) fn line_counts(hunks: &str) -> Markup {
 }
 
 pub(crate) fn diff(path: &str, hunks: &str) -> Markup {
+    diff_lines(path, hunks, 0..usize::MAX)
+}
+
+/// Only these lines of the hunks, counted from 0.
+pub(crate) fn diff_lines(path: &str, hunks: &str, shown: Range<usize>) -> Markup {
     let hunks = visible(hunks);
     let lines = Vec::from_iter(hunks.lines());
     let side = |number: u32| (number, is_elixir(path).then(Highlighter::default));
@@ -70,7 +75,7 @@ pub(crate) fn diff(path: &str, hunks: &str) -> Markup {
             }
         }
     });
-    html! { pre.diff { @for row in rows { (row) } } }
+    html! { pre.diff { @for row in rows.take(shown.end).skip(shown.start) { (row) } } }
 }
 
 /// The bytes of a line between what it begins and ends with in common with another; none when they share too little.
@@ -133,6 +138,12 @@ mod tests {
         ] {
             assert!(shown.contains(part), "{shown}");
         }
+    }
+
+    #[test]
+    fn a_later_part_keeps_its_line_numbers() {
+        let shown = super::diff_lines("a.po", "@@ -7,3 +7,1 @@\n-a\n-b\n c\n", 2..3).0;
+        assert_eq!(shown, "<pre class=\"diff\"><del data-n=\"8\">b</del></pre>");
     }
 
     #[test]

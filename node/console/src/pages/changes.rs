@@ -3,8 +3,8 @@
 use super::ConsolePage;
 use super::event_window::EventWindow;
 use super::sessions::link;
-use crate::heavy_work::heavy;
-use crate::html::code::{diff, line_counts};
+use crate::heavy_work::{heavy, heavy_read};
+use crate::html::code::{diff, diff_lines, line_counts};
 use crate::html::widgets::{card, field};
 use crate::problem::Fetched;
 use crate::routes::PageUrl;
@@ -21,6 +21,8 @@ use std::sync::LazyLock;
 const EVENTS: usize = 2000;
 /// Of the patches on one page of a task's diff.
 const PAGE_BYTES: usize = 128 << 10;
+/// Of one file's diffs on a page.
+const PAGE_LINES: usize = 2000;
 const PAGE_FILES: usize = 300;
 const DIFFS_BYTES_MAX: u64 = 16 << 20;
 const DIFF_KEPT_FOR: std::time::Duration = std::time::Duration::from_secs(300);
@@ -49,7 +51,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
         .get_key_value(url.get("file"))
         .or(files.first_key_value());
     let list: Markup = html! { ul.links { @for path in files.keys() {
-        li { a href=(url.with("file", path)) { code { (one_line(path)) } } }
+        li { a href=(url.with("line", "").with("file", path)) { code { (one_line(path)) } } }
     } } };
     let body = || {
         html! {
@@ -60,15 +62,38 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Co
             }
             @if let Some((path, runs)) = shown {
                 div.work {
-                    div.stack { @for hunks in runs.iter().map(hunks) {
-                        div.call { p.title { code { (one_line(path)) } " " (line_counts(&hunks)) } (diff(path, &hunks)) }
-                    } }
+                    div.stack { (part_of_file(url, path, &Vec::from_iter(runs.iter().map(hunks)))) }
                     (card("Files", list))
                 }
             } @else { p.card { "No file was changed in this part of the session." } }
         }
     };
     Ok(ConsolePage::new("Changes", heavy(body).await))
+}
+
+/// One page of a file's diffs, from the line of them that `url` names.
+fn part_of_file(url: &PageUrl, path: &str, runs: &[String]) -> Markup {
+    let total: usize = runs.iter().map(|it| it.lines().count()).sum();
+    let first = url.number::<usize>("line").min(total.saturating_sub(1));
+    let (end, mut before) = (total.min(first + PAGE_LINES), 0);
+    let parts = runs.iter().filter_map(|hunks| {
+        let [from, to] = [first, end].map(|it| it.saturating_sub(before));
+        let lines = hunks.lines().count();
+        before += lines;
+        (from < lines.min(to) || total <= PAGE_LINES).then_some((hunks, from..to))
+    });
+    html! {
+        @for (hunks, shown) in parts {
+            div.call { p.title { code { (one_line(path)) } " " (line_counts(hunks)) } (diff_lines(path, hunks, shown)) }
+        }
+        @if end - first < total {
+            div.row {
+                span { "Lines " (first + 1) " to " (end) " of " (total) " in this diff" }
+                @if first > 0 { a.button href=(url.with("line", first.saturating_sub(PAGE_LINES))) { "Previous lines" } }
+                @if end < total { a.button.primary href=(url.with("line", end)) { "Next lines" } }
+            }
+        }
+    }
 }
 
 /// From the trees, so with binary files, modes and the commits of others.
@@ -88,13 +113,12 @@ async fn of_task(viewer: &Viewer, url: &PageUrl, id: &str) -> Fetched<Option<Con
     else {
         return Ok(None);
     };
-    let stored = viewer
-        .get_pack(v1::GetPackRequest {
-            session_id: id.to_owned(),
-            seq,
-        })
-        .await?;
-    let Ok(files) = serde_json::from_str::<Vec<DeliveredFile>>(&stored.pack) else {
+    let wanted = v1::GetPackRequest {
+        session_id: id.to_owned(),
+        seq,
+    };
+    let stored = heavy_read(viewer.get_pack(wanted)).await?;
+    let Ok(files) = heavy(|| serde_json::from_str::<Vec<DeliveredFile>>(&stored.pack)).await else {
         return Ok(None);
     };
     let (first, mut bytes) = (
@@ -157,4 +181,31 @@ pub(super) fn hunks(change: &FileChange) -> String {
             .unwrap_or_default()
             .to_owned()
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pages_of_a_long_diff_show_each_line_once() {
+        let run = |lines| format!("@@ -0,0 +1,{lines} @@\n{}", "+é\n".repeat(lines));
+        let runs = [run(2_500), run(10), run(1_600)];
+        let pages = [0, 2_000, 4_000]
+            .map(|line| part_of_file(&PageUrl::new("/", "").with("line", line), "a.po", &runs).0);
+        assert_eq!(
+            pages.each_ref().map(|it| it.matches('é').count()),
+            [1_999, 1_998, 113]
+        );
+        assert_eq!(
+            pages.each_ref().map(|it| it.contains("Next lines")),
+            [true, true, false]
+        );
+        assert!(pages[1].contains("line=4000") && pages[1].contains("<ins data-n=\"2000\">"));
+        assert!(
+            !part_of_file(&PageUrl::new("/", ""), "a.po", &runs[1..])
+                .0
+                .contains("Lines")
+        );
+    }
 }

@@ -2,7 +2,7 @@
 
 use super::event_window::recorded;
 use super::{changes, spend, usage};
-use crate::heavy_work::heavy;
+use crate::heavy_work::{heavy, heavy_read};
 use crate::problem::{Fetched, PageError};
 use crate::routes::PageUrl;
 use crate::viewer::Viewer;
@@ -53,14 +53,13 @@ pub(crate) async fn serve(viewer: &Viewer, url: &PageUrl) -> Option<Fetched<Resp
 
 async fn event(viewer: &Viewer, id: &str, seq: &str) -> Fetched<String> {
     let until_seq = seq.parse().map_err(|_| PageError::not_found())?;
-    let mut reply = viewer
-        .read_events(v1::ReadEventsRequest {
-            session_id: id.to_owned(),
-            after_seq: 0,
-            until_seq,
-            last: Some(1),
-        })
-        .await?;
+    let wanted = v1::ReadEventsRequest {
+        session_id: id.to_owned(),
+        after_seq: 0,
+        until_seq,
+        last: Some(1),
+    };
+    let mut reply = heavy_read(viewer.read_events(wanted)).await?;
     Ok(
         match reply
             .events

@@ -1,5 +1,6 @@
 //! The last events of a session, read backwards within limits.
 
+use crate::heavy_work::heavy_read;
 use crate::problem::Fetched;
 use crate::viewer::Viewer;
 use aiex_contract::{Event, Recorded, SessionAccess};
@@ -24,6 +25,16 @@ pub(super) struct EventWindow {
 impl EventWindow {
     /// About `count` events up to `until` (0: the head), fewer once one of them `is_first`.
     pub(super) async fn read(
+        viewer: &Viewer,
+        id: &str,
+        until: u64,
+        count: usize,
+        is_first: impl Fn(&Event) -> bool,
+    ) -> Fetched<Self> {
+        heavy_read(Self::read_batches(viewer, id, until, count, is_first)).await
+    }
+
+    async fn read_batches(
         viewer: &Viewer,
         id: &str,
         until: u64,
