@@ -24,7 +24,7 @@ use aiex_session::{
 };
 use failures::context_failure;
 pub(crate) use failures::{refused, template_failure};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 /// A larger window is no reason to attach more.
 const LOOKED_UP_FOR_TOKENS_MAX: u32 = 120_000;
@@ -393,15 +393,13 @@ pub(crate) fn may_use(task: &Task, tool: &str) -> bool {
 
 /// The tools that a model is told of: the same for all tasks, so that all prompts begin alike.
 fn announced(tools: Tools, external: &[ExternalTool]) -> Vec<ToolSpec> {
-    let specs = match tools {
-        Tools::All => aiex_tool_calls::specs(),
-        Tools::Few => aiex_tool_calls::few_specs(),
-        Tools::None => Vec::new(),
-    };
-    let spec = |spec: aiex_tool_calls::ToolSpec| ToolSpec {
-        name: spec.name.to_owned(),
-        description: spec.description.to_owned(),
-        input_schema: spec.input_schema,
+    static ALL: LazyLock<Vec<ToolSpec>> = LazyLock::new(|| for_requests(aiex_tool_calls::specs()));
+    static FEW: LazyLock<Vec<ToolSpec>> =
+        LazyLock::new(|| for_requests(aiex_tool_calls::few_specs()));
+    let own: &[ToolSpec] = match tools {
+        Tools::All => &ALL,
+        Tools::Few => &FEW,
+        Tools::None => &[],
     };
     let external = external
         .iter()
@@ -410,9 +408,17 @@ fn announced(tools: Tools, external: &[ExternalTool]) -> Vec<ToolSpec> {
         .map(|tool| ToolSpec {
             name: tool.name,
             description: tool.description,
-            input_schema: tool.input_schema,
+            input_schema: tool.input_schema.into(),
         });
-    specs.into_iter().map(spec).chain(external).collect()
+    own.iter().cloned().chain(external).collect()
+}
+
+fn for_requests(specs: Vec<aiex_tool_calls::ToolSpec>) -> Vec<ToolSpec> {
+    Vec::from_iter(specs.into_iter().map(|spec| ToolSpec {
+        name: spec.name.to_owned(),
+        description: spec.description.to_owned(),
+        input_schema: spec.input_schema.into(),
+    }))
 }
 
 /// The engine reads the task and the turn's own transcript; it has no window to fit.

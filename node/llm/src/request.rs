@@ -3,14 +3,15 @@
 use crate::metering_trait::Payer;
 use aiex_session::{Message, Task};
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 /// A tool a model may call.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ToolSpec {
     pub name: String,
     pub description: String,
-    /// JSON Schema of the arguments.
-    pub input_schema: serde_json::Value,
+    /// JSON Schema of the arguments. Shared, as a request is copied for each attempt and for redaction.
+    pub input_schema: Arc<serde_json::Value>,
 }
 
 /// What a model is asked. Order matters everywhere: equal prefixes keep provider caches warm.

@@ -14,7 +14,7 @@ fn asked(messages: Vec<aiex_session::Message>) -> ModelRequest {
         tools: vec![ToolSpec {
             name: "read".into(),
             description: "reads".into(),
-            input_schema: json!({"type": "object"}),
+            input_schema: json!({"type": "object"}).into(),
         }],
         output_tokens_max: 4_096,
         temperature: Some(0.7),

@@ -90,7 +90,7 @@ mod tests {
             tools: vec![ToolSpec {
                 name: "read".to_owned(),
                 description: "Reads a file.".to_owned(),
-                input_schema: json!({"type": "object"}),
+                input_schema: json!({"type": "object"}).into(),
             }],
             output_tokens_max: 9,
             temperature: None,

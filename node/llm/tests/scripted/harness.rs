@@ -242,7 +242,9 @@ pub(crate) fn request(text: &str) -> ModelRequest {
         tools: vec![ToolSpec {
             name: "read".into(),
             description: "Reads a file.".into(),
-            input_schema: serde_json::json!({"type": "object", "properties": {"path": {"type": "string"}}}),
+            input_schema:
+                serde_json::json!({"type": "object", "properties": {"path": {"type": "string"}}})
+                    .into(),
         }],
         output_tokens_max: 1_000,
         temperature: None,
