@@ -16,7 +16,7 @@ pub(crate) struct Args {
     /// Folder that holds the `aiex` and `aiex-node` to measure
     #[arg(long, value_name = "DIR", default_value_os_t = own_folder())]
     pub(crate) binaries: PathBuf,
-    /// The same folder of the last release, for `--only release` and `--only gateway`
+    /// The same folder of the last release, for `--only release`, `gateway`, `cluster` and `working`
     #[arg(long, value_name = "DIR")]
     pub(crate) earlier: Option<PathBuf>,
     /// Elixir source tree to analyse, index and search
@@ -94,8 +94,10 @@ impl Args {
 
     /// The clusters to compare, in the order of a round.
     pub(crate) fn systems(&self) -> Vec<System> {
+        let is_default =
+            |one| self.system.is_empty() && (one != System::Earlier || self.earlier.is_some());
         let all = System::ALL.into_iter();
-        all.filter(|one| self.system.is_empty() || self.system.contains(one))
+        all.filter(|one| is_default(*one) || self.system.contains(one))
             .collect()
     }
 
@@ -167,8 +169,10 @@ pub(crate) enum Measurement {
     Retrieval,
     /// Three nodes beside three of etcd and of NATS
     Cluster,
-    /// Three times the saturating load, beside etcd; and twenty people on the heaviest pages
+    /// Three times the saturating load, beside etcd
     Overload,
+    /// Writes while twenty people open the heaviest pages
+    Pages,
     /// 200 sessions at work on three nodes, beside those of --earlier
     Working,
     /// Appends that are sent again and again
@@ -222,6 +226,7 @@ impl fmt::Display for Measurement {
             Self::Retrieval => "retrieval",
             Self::Cluster => "cluster",
             Self::Overload => "overload",
+            Self::Pages => "pages",
             Self::Working => "working",
             Self::Repeats => "repeats",
             Self::Resize => "resize",

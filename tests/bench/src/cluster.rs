@@ -78,6 +78,11 @@ pub(crate) fn measure_repeats(bench: &Bench, report: &mut Report) -> anyhow::Res
     tokio::runtime::Runtime::new()?.block_on(duplicate_writes::measure(bench, report))
 }
 
+/// Opens the console's heaviest pages beside writes.
+pub(crate) fn measure_pages(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
+    tokio::runtime::Runtime::new()?.block_on(heavy_pages::measure(bench, report))
+}
+
 /// Lets a cluster grow and shrink under writes.
 pub(crate) fn measure_resize(bench: &Bench, report: &mut Report) -> anyhow::Result<()> {
     tokio::runtime::Runtime::new()?.block_on(resize::measure(bench, report))

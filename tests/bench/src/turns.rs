@@ -60,6 +60,7 @@ pub(crate) fn measure_working(bench: &Bench, report: &mut Report) -> anyhow::Res
         )
         .await?;
         if let Some(earlier) = &bench.earlier {
+            let settings = settings.replace(provider::COMPACTION, "");
             let mut aiex =
                 Aiex::configured(earlier, &bench.folder("at-work-earlier")?, &settings).await?;
             let before = many_sessions::at_work(&mut aiex, &mut Report::new(String::new()))

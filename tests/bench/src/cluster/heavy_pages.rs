@@ -2,7 +2,7 @@
 
 use super::aiex::{Aiex, create_session};
 use super::driver::{Calls, Cluster as _};
-use super::overload::{AREA, SETTLING, latency};
+use super::overload::{SETTLING, latency};
 use crate::report::{Goal, Line, Report};
 use crate::turns::provider;
 use crate::turns::worker::{QUICK, Work, Worker};
@@ -14,6 +14,7 @@ use futures_util::future::try_join_all;
 use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
+const AREA: &str = "pages";
 const PEOPLE: usize = 20;
 const LINES: usize = 15_000;
 /// Between two pages of one person.
@@ -41,6 +42,8 @@ pub(super) async fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
         aiex.terms().await?,
         &aiex.addresses[aiex.leader().await?],
     );
+    // the first writes wait for their session to open, and would set the baseline
+    latency(&driver, Duration::from_secs(1)).await?;
     let calm = latency(&driver, bench.window).await?.percentile(99.0);
     let (began, pages) = (
         Instant::now(),

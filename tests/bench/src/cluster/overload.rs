@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
-pub(super) const AREA: &str = "overload";
+const AREA: &str = "overload";
 const CLIENTS: usize = 512;
 const TURNS: usize = 10;
 const FACTOR: f64 = 3.0;
@@ -31,7 +31,6 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
     tokio::runtime::Runtime::new()?.block_on(async {
         if bench.systems.contains(&System::Aiex) {
             beside_turns(bench, report).await?;
-            super::heavy_pages::measure(bench, report).await?;
         }
         if bench.systems.contains(&System::Etcd) {
             let mut etcd = System::Etcd

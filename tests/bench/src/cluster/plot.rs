@@ -9,6 +9,8 @@ use plotters::prelude::*;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 use std::path::Path;
 
+const DRAWN: [System; 3] = [System::Aiex, System::Etcd, System::Nats];
+
 /// Draws `figures` into a PNG file.
 pub(crate) fn draw(figures: &Figures, file: &Path) -> anyhow::Result<()> {
     let note = "three members each, 256 bytes, every write synced; m: merged, c: a connection each";
@@ -20,10 +22,10 @@ pub(crate) fn draw(figures: &Figures, file: &Path) -> anyhow::Result<()> {
                 Calls::Merged => " m",
                 Calls::OwnConnection => " c",
             };
-            (format!("{clients}{mark}"), System::ALL.map(of))
+            (format!("{clients}{mark}"), DRAWN.map(of))
         })
     };
-    let names = System::ALL.map(|system| system.to_string());
+    let names = DRAWN.map(|system| system.to_string());
     sheet(file, names, note, |[rates, slowest, kills]| {
         let title = "writes a second, by clients";
         bars(rates, title, by_clients(|load| load.per_second))?;

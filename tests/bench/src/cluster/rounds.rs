@@ -93,7 +93,7 @@ impl Rounds {
             let mut round = Round::default();
             for system in &bench.systems {
                 crate::progress(&format!("  round {number}: {system} …"));
-                let home = bench.folder(&format!("cluster-{number}-{system}"))?;
+                let home = bench.folder(&format!("cluster-{number}-{system:?}"))?;
                 if let Err(error) = measure(bench, *system, &home, &mut round).await {
                     let failure = format!("{system}, round {number}: {error:#}");
                     rounds.failures.push(failure);

@@ -5,6 +5,7 @@ use crate::cluster::aiex::Aiex;
 use crate::cluster::driver::Cluster;
 use crate::cluster::etcd::Etcd;
 use crate::cluster::nats::Nats;
+use anyhow::Context as _;
 use clap::ValueEnum;
 use serde::Serialize;
 use std::fmt;
@@ -16,6 +17,8 @@ use std::path::Path;
 pub(crate) enum System {
     /// Notes to sessions
     Aiex,
+    /// The same with the programs of --earlier
+    Earlier,
     /// Values at keys
     Etcd,
     /// Messages to streams, every write synced
@@ -23,7 +26,7 @@ pub(crate) enum System {
 }
 
 impl System {
-    pub(crate) const ALL: [Self; 3] = [Self::Aiex, Self::Etcd, Self::Nats];
+    pub(crate) const ALL: [Self; 4] = [Self::Aiex, Self::Earlier, Self::Etcd, Self::Nats];
 
     /// Starts three members on empty folders below `home`; ready when they take appends.
     pub(crate) async fn start(
@@ -33,6 +36,10 @@ impl System {
     ) -> anyhow::Result<Box<dyn Cluster>> {
         Ok(match self {
             Self::Aiex => Box::new(Aiex::start(&bench.binaries, home).await?),
+            Self::Earlier => {
+                let earlier = bench.earlier.as_ref().context("give --earlier")?;
+                Box::new(Aiex::start(earlier, home).await?)
+            }
             Self::Etcd => Box::new(Etcd::start(&bench.peers, home).await?),
             Self::Nats => Box::new(Nats::start(&bench.peers, home).await?),
         })
@@ -43,6 +50,7 @@ impl fmt::Display for System {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Aiex => "Aiex",
+            Self::Earlier => "the last release",
             Self::Etcd => "etcd",
             Self::Nats => "NATS",
         })

@@ -43,7 +43,9 @@ const fn p99(other: System, workload: Workload, at_most: f64) -> Wanted {
     }
 }
 
-const WANTED: [Wanted; 5] = [
+const WANTED: [Wanted; 7] = [
+    writes(System::Earlier, (128, Calls::PerWrite), 0.8),
+    writes(System::Earlier, (512, Calls::PerWrite), 0.8),
     writes(System::Etcd, (128, Calls::PerWrite), 0.8),
     writes(System::Etcd, (512, Calls::PerWrite), 0.8),
     writes(System::Etcd, (512, Calls::OwnConnection), 0.8),

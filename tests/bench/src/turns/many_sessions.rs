@@ -15,7 +15,8 @@ use tokio::time::sleep_until;
 const AT_ONCE: usize = 64;
 const PAGES: u32 = 300;
 const WORKING: usize = 200;
-const HISTORY_STEPS: usize = 150;
+/// More than fill a prompt up to its first compaction; later steps cost no more.
+const HISTORY_STEPS: usize = 40;
 /// Of each working session, ten seconds each; their starts are spread over the first.
 const SLOW_STEPS: usize = 5;
 const STEP: Duration = Duration::from_secs(10);

@@ -7,6 +7,8 @@ use std::time::Duration;
 
 /// What an order begins with; "read", "edit" or "stop" follows.
 pub(crate) const ORDER: &str = "NEXT:";
+/// What 0.3.0 does without a setting, which it does not know.
+pub(super) const COMPACTION: &str = "compact_at_percent = 40\n";
 /// A slow answer has so many deltas, with this pause before each.
 const DELTAS: usize = 400;
 const PAUSE: Duration = Duration::from_millis(25);
@@ -31,9 +33,8 @@ pub(crate) fn start() -> anyhow::Result<String> {
              [[llm.route]]\nmodel = \"{name}\"\ntargets = [\"{name}/m\"]\n"
         )
     };
-    let limits = "[agent]\ncompact_at_percent = 40\nturn_tokens_max = 1000000000\n";
     Ok([
-        limits.to_owned(),
+        format!("[agent]\n{COMPACTION}turn_tokens_max = 1000000000\n"),
         route(super::worker::QUICK),
         route(super::worker::SLOW),
     ]
