@@ -134,7 +134,10 @@ impl Person<'_> {
             let payload = shown["event"].to_string();
             self.note(u32::try_from(turn)?, &seen.session, seq, &payload);
             if let Some(last) = &mut last {
-                seen.silent = seen.silent.max(Some(last.elapsed()));
+                let silent = last
+                    .elapsed()
+                    .saturating_sub(checking_time(&shown["event"]));
+                seen.silent = seen.silent.max(Some(silent));
                 *last = Instant::now();
             }
             events += 1;
@@ -162,6 +165,12 @@ impl Person<'_> {
             digest,
         }));
     }
+}
+
+/// How long the steps of an event's verdict ran on this machine, which is no silence of the cluster.
+fn checking_time(event: &Value) -> Duration {
+    let steps = event["verdict"]["steps"].as_array().into_iter().flatten();
+    Duration::from_millis(steps.filter_map(|it| it["duration_ms"].as_u64()).sum())
 }
 
 /// What a turn looked like from outside.
