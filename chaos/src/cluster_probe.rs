@@ -21,6 +21,8 @@ use tokio::time::{Instant, sleep, timeout};
 /// Longest that a question about leaders may take while faults happen.
 const GLANCE_LIMIT: Duration = Duration::from_secs(5);
 /// Calls made at the same time.
+/// A healed cluster still hands shards back to their preferred leaders, and its nodes differ for that moment.
+const HAND_OVER_LIMIT: Duration = Duration::from_secs(3);
 const AT_ONCE: usize = 8;
 /// Sessions after which it is no accident that a shard has none.
 const SESSIONS_MAX: usize = 4_096;
@@ -123,15 +125,20 @@ impl Lookout {
     /// # Errors
     /// What was missing when `limit` passed.
     pub(crate) async fn whole(&self, replicas: usize, limit: Duration) -> Result<()> {
+        match missing(&self.agreeing_accounts(replicas, limit).await, replicas) {
+            Some(missing) => bail!("not whole within {limit:?}: {missing}"),
+            None => Ok(()),
+        }
+    }
+
+    /// The first accounts of a whole cluster, or the last ones within `limit`.
+    async fn agreeing_accounts(&self, replicas: usize, limit: Duration) -> Vec<Option<Account>> {
         let deadline = Instant::now() + limit;
         loop {
-            let Some(missing) = missing(&self.accounts().await, replicas) else {
-                return Ok(());
-            };
-            ensure!(
-                Instant::now() < deadline,
-                "not whole within {limit:?}: {missing}"
-            );
+            let accounts = self.accounts().await;
+            if missing(&accounts, replicas).is_none() || Instant::now() >= deadline {
+                return accounts;
+            }
             sleep(LOOK_EVERY).await;
         }
     }
@@ -193,8 +200,8 @@ impl Lookout {
     }
 
     /// Writes down what every node sees of its shards, how each shard serves it, and what it tells of every session.
-    pub(crate) async fn read_back(&self, grounds: &Grounds, recorder: &Recorder) {
-        let accounts = self.accounts().await;
+    pub(crate) async fn read_back(&self, grounds: &Grounds, replicas: usize, recorder: &Recorder) {
+        let accounts = self.agreeing_accounts(replicas, HAND_OVER_LIMIT).await;
         for (node, (client, account)) in self.clients.iter().zip(accounts).enumerate() {
             let mut seen = account.map(|it| it.shards).unwrap_or_default();
             let serving = grounds

@@ -132,7 +132,7 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
         Work::Workers => run.disturb_workers(&token)?,
     }
     run.bring_damage_to_light()?;
-    runtime.block_on(run.lookout.read_back(&run.grounds, &run.recorder));
+    runtime.block_on(run.lookout.read_back(&run.grounds, REPLICAS, &run.recorder));
     run.read_logs()?;
     Report::new(order, &run.recorder.history()?)
 }
