@@ -16,10 +16,11 @@ use aiex_placement::{
     next_placement,
 };
 use futures_util::future::join_all;
-use tokio::time::MissedTickBehavior;
+use tokio::time::{MissedTickBehavior, timeout};
 
 use crate::{
     Error,
+    group_factory::METADATA,
     local_node::LocalNode,
     metadata::read_table,
     peer_protocol::{PeerRequest, PeerResponse},
@@ -30,6 +31,8 @@ use crate::{
 const DECIDE_EVERY: Duration = Duration::from_millis(500);
 /// Longest wait for one node's report; a node without one is left out.
 const REPORT_LIMIT: Duration = Duration::from_millis(800);
+/// Longest wait for the leader's table; the next round asks again.
+const TABLE_LIMIT: Duration = Duration::from_secs(5);
 /// Time between two looks at a member that had this node's address.
 const PREDECESSOR_PATIENCE: Duration = Duration::from_secs(3);
 
@@ -59,11 +62,25 @@ pub(crate) async fn run_placement_loop(local: Arc<LocalNode>) {
         if let Err(error) = announce(&local).await {
             tracing::debug!(%error, "could not publish this node's address");
         }
+        ask_whether_gone(&local).await;
         if local.metadata.leadership().borrow().ready
             && let Err(error) = decide(&local).await
         {
             tracing::info!(%error, "could not commit the new shard placement table; retrying");
         }
+    }
+}
+
+/// The others stop replicating to a node as soon as they have tombstoned it, so its own replica may never tell it.
+async fn ask_whether_gone(local: &Arc<LocalNode>) {
+    let table = local.table();
+    let is_leaving = table
+        .node(local.node)
+        .is_some_and(|it| it.state == NodeState::Leaving);
+    if is_leaving
+        && let Ok(Ok(Some(newest))) = timeout(TABLE_LIMIT, local.read(METADATA, read_table)).await
+    {
+        local.learn_table(newest);
     }
 }
 

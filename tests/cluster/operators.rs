@@ -32,12 +32,11 @@ fn a_node_is_drained_and_another_leaves_for_good() -> Result<()> {
         .expect(0)?;
 
     let leave = ["decommission", "node", "n3", "--wait"];
-    world.run(0, &leave)?.expect(0)?;
-    let gone = world.document(1, &["show", "node", "n3"])?;
-    ensure!(
-        gone["state"] == "gone" && gone["shards_total"] == 0,
-        "{gone}"
-    );
+    // behind a load balancer, the node that answers may be the one that leaves
+    world.run(2, &leave)?.expect(0)?;
+    world.wait_for("n3 is gone", &["show", "node", "n3"], |node| {
+        node["state"] == "gone" && node["shards_total"] == 0
+    })?;
     world.wait_for("two nodes are enough", &["show", "cluster"], |cluster| {
         cluster["health"] == "healthy"
     })?;
