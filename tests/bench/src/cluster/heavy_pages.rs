@@ -31,10 +31,7 @@ pub(super) async fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
     let session = create_session(&client).await?;
     let mut worker = Worker::attach(&client, session, 0).await?;
     worker.workspace_id = upload_corpus(bench, &client).await?;
-    worker.texts = [1, 7_919].map(|step| {
-        Vec::from_iter((0..LINES).map(|it| format!("msgid \"Text number {}\"", it * step % LINES)))
-            .join("\n")
-    });
+    worker.texts = [1, 7_919].map(messages);
     worker.turn(QUICK, Work::Edit, 0).await?;
     tokio::time::sleep_until(tokio::time::Instant::now() + SETTLING).await;
     let (driver, terms, address) = (
@@ -91,6 +88,12 @@ pub(super) async fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
         .goal(Goal::at_most(0.0)),
     );
     Ok(())
+}
+
+/// The same lines for every `step`, in another order.
+fn messages(step: usize) -> String {
+    Vec::from_iter((0..LINES).map(|it| format!("msgid \"Text number {}\"", it * step % LINES)))
+        .join("\n")
 }
 
 async fn upload_corpus(bench: &Bench, client: &Client) -> Result<String> {
