@@ -54,11 +54,6 @@ impl Checkpoints<'_> {
         scope: TakeBackScope,
     ) -> Result<Option<TurnNumber>, Error> {
         let all = self.list()?;
-        let is_taken_back = |call: &Call| {
-            let mut reverts = all.iter().rev().filter_map(|it| it.reverts.as_ref());
-            let last = reverts.find(|it| it.call_ids.contains(&call.id));
-            last.is_some_and(|it| !it.returns)
-        };
         let has_work = |call: &Call| {
             let mut own = all.iter().filter(|it| it.call_id == call.id);
             !call.texts.is_empty()
@@ -71,9 +66,39 @@ impl Checkpoints<'_> {
         let found = newest_first.find(|(_, turn)| {
             turn.calls
                 .iter()
-                .any(|call| has_work(call) && !is_taken_back(call))
+                .any(|call| has_work(call) && !is_taken_back(call, &all))
         });
         Ok(found.map(|(number, _)| *number))
+    }
+
+    /// The turns after `turn` that may have left changes of unknown author, as a killed command does. Newest first.
+    pub fn unknown_after(
+        &self,
+        work: &SessionWork,
+        turn: TurnNumber,
+    ) -> Result<Vec<TurnNumber>, Error> {
+        let (all, mut found) = (self.list()?, Vec::new());
+        let later = work.turns.range(turn.saturating_add(1)..);
+        for (number, turn) in later.rev().filter(|(_, turn)| turn.is_open()) {
+            let calls = turn.calls.iter().filter(|call| !is_taken_back(call, &all));
+            for checkpoint in calls.flat_map(|call| all.iter().filter(|it| it.call_id == call.id)) {
+                if self.may_have_unknown(checkpoint)? {
+                    found.push(*number);
+                    break;
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    fn may_have_unknown(&self, checkpoint: &Checkpoint) -> Result<bool, Error> {
+        let (Some(after), Some(authors)) = (checkpoint.after, &checkpoint.authors) else {
+            return Ok(true);
+        };
+        let changes = self.changes(checkpoint.before, after)?;
+        Ok(changes
+            .iter()
+            .any(|it| !it.is_of_directory() && authors.of(&it.path) == Author::Unknown))
     }
 
     /// Plans to take back one turn.
@@ -403,4 +428,10 @@ impl Texts for Objects {
     fn keep(&mut self, text: &str) -> Result<ObjectId, Error> {
         self.put(text.as_bytes())
     }
+}
+
+fn is_taken_back(call: &Call, all: &[Checkpoint]) -> bool {
+    let mut reverts = all.iter().rev().filter_map(|it| it.reverts.as_ref());
+    let last = reverts.find(|it| it.call_ids.contains(&call.id));
+    last.is_some_and(|it| !it.returns)
 }

@@ -81,25 +81,45 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
     if let Some(turn) = turn {
         of_take::warn_of_unrecorded(invocation, &undoing.session_id, &events, turn)?;
     }
-    let newest = with_store(invocation, |store| Ok(store.list()?.pop()))?.filter(|it| {
-        it.label.starts_with(aiex_tool_calls::RunCommand::NAME) && it.after != Some(it.before)
-    });
-    if let Some(it) =
-        newest.filter(|it| args.turn == 0 && uuid::Uuid::parse_str(&it.call_id).is_ok())
-    {
-        invocation.output.warn(&format!("undo leaves the changes of your own last command; to take them back: aiex restore checkpoint {}", it.number));
-    }
-    let lost = with_store(invocation, |store| {
-        Ok(store.lost_after(&work, turn.unwrap_or(0))?)
-    })?;
-    if args.turn == 0 && !lost.is_empty() {
-        let names = aiex_checkpoints::named(&lost);
-        invocation.output.warn(&format!("{names} cannot be restored: overwritten or deleted by a command, and over the limits for a copy"));
-        if let Some(turn) = turn {
-            invocation.output.warn(&format!("this undoes the earlier turn {turn}, the last one with changes that can be restored"));
-        }
+    if args.turn == 0 {
+        warn_of_later_changes(invocation, &work, turn)?;
     }
     undo_turn(&undoing, &work, turn, scope, is_running(&summary))
+}
+
+/// Names what is newer than the `turn` that was chosen for the user, and stays.
+fn warn_of_later_changes(
+    invocation: &Invocation,
+    work: &SessionWork,
+    turn: Option<u32>,
+) -> Result<(), Error> {
+    let (output, after) = (&invocation.output, turn.unwrap_or(0));
+    let (newest, lost, unknown) = with_store(invocation, |store| {
+        Ok((
+            store.list()?.pop(),
+            store.lost_after(work, after)?,
+            store.unknown_after(work, after)?,
+        ))
+    })?;
+    let own_command = newest.filter(|it| {
+        it.label.starts_with(aiex_tool_calls::RunCommand::NAME)
+            && it.after != Some(it.before)
+            && uuid::Uuid::parse_str(&it.call_id).is_ok()
+    });
+    if let Some(it) = own_command {
+        output.warn(&format!("undo leaves the changes of your own last command; to take them back: aiex restore checkpoint {}", it.number));
+    }
+    for skipped in unknown {
+        output.warn(&format!("turn {skipped} is skipped: Aiex cannot tell its changes from yours, as after a killed command; to see and revert them: aiex undo --turn {skipped} --also-unknown"));
+    }
+    if !lost.is_empty() {
+        let names = aiex_checkpoints::named(&lost);
+        output.warn(&format!("{names} cannot be restored: overwritten or deleted by a command, and over the limits for a copy"));
+        if let Some(turn) = turn {
+            output.warn(&format!("this undoes the earlier turn {turn}, the last one with changes that can be restored"));
+        }
+    }
+    Ok(())
 }
 
 fn undo_turn(

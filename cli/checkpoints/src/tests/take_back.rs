@@ -108,6 +108,41 @@ fn what_changed_during_a_command_is_its_work_only_where_that_is_known() {
 }
 
 #[test]
+fn turns_that_undo_skips_are_named_until_they_are_taken_back() {
+    let mut session = Session::new();
+    session.edit(&[("a", Some("a"))]);
+    // an unwatched command, a save beside a watched one, and a command that is killed
+    for (turn, writers) in [(2, None), (3, Some(Writers::default()))] {
+        session.turn = turn;
+        session.step(&[], |project| {
+            project.write(&format!("made-{turn}"), "\0");
+            (Kind::Command(writers), Vec::new())
+        });
+    }
+    session.turn = 4;
+    let killed = format!("call-{}", session.events.len());
+    session.step(&[], |_| (Kind::Command(None), Vec::new()));
+    session
+        .project
+        .at(0)
+        .begin("", &killed, &[].into())
+        .unwrap();
+    session.project.write("a", "half");
+
+    let work = session.work();
+    let skipped = || session.project.at(0).unknown_after(&work, 1).unwrap();
+    let chosen = session
+        .project
+        .at(0)
+        .turn_to_undo(&work, TakeBackScope::Own)
+        .unwrap();
+    assert_eq!((chosen, skipped()), (Some(1), vec![4, 2]));
+    session.carry_out(&session.rewind(4, TakeBackScope::AlsoUnknown));
+    assert_eq!(session.project.read("a").unwrap(), "a");
+    assert_eq!(skipped(), [2]);
+}
+
+#[test]
 fn a_renamed_file_stays_when_its_old_name_is_taken() {
     let mut session = Session::new();
     session.project.write("old", "mine");
