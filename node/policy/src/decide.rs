@@ -227,7 +227,12 @@ impl PolicyRule {
             AccessKind::Risk => "the risk",
             AccessKind::Radar => "the conflict radar for",
         };
-        Some(format!("{verb} `{name:.SHOWN_CHARS_MAX$}`"))
+        let why = if kind == Command && name.starts_with("eval ") {
+            " (a script counts as `eval` unless it has only literal words, quotes, `|`, `&&`, `||`, `;`, `2>&1` and `>/dev/null`)"
+        } else {
+            ""
+        };
+        Some(format!("{verb} `{name:.SHOWN_CHARS_MAX$}`{why}"))
     }
 
     fn opens_for(&self, request: &AccessRequest) -> bool {

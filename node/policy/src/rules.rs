@@ -203,10 +203,8 @@ impl PolicyRule {
     }
 
     fn flaw(&self) -> Option<String> {
-        use AccessKind::{Command, Connect, Read, Write};
+        use AccessKind::{Command, Connect, Write};
         let (connects, approves) = (self.action == Connect, self.effect == RuleEffect::Approve);
-        let all =
-            |is_sound: fn(&str) -> bool| self.on.iter().chain(&self.except).all(|it| is_sound(it));
         let flaws = [
             (
                 self.on.is_empty(),
@@ -230,34 +228,49 @@ impl PolicyRule {
                 "`from` and `within_ms` require `approve`, and `within_ms` must be at least 1",
             ),
             (
-                self.action == AccessKind::Risk && !all(is_risk),
-                "a risk is `migration`, `deletion`, `network`, `command` or `edit`",
-            ),
-            (
                 !connects && !self.commands.is_empty(),
                 "`commands` is valid only in a `connect` rule",
             ),
             (
-                connects && !(self.except.is_empty() && all(is_host)),
-                "`connect` takes HOST, HOST:PORT or *.DOMAIN, and no `except`",
-            ),
-            (
-                matches!(self.action, Read | Write) && !all(is_path),
-                "a path is relative to the project, without `..`; its only wildcards are `*`, which also crosses `/`, and up to three `**/`",
-            ),
-            (
-                self.action == AccessKind::Grant && !all(is_grant),
-                "a grant is `service localhost:PORT`, `variable NAME`, `prefix WORDS`, `check COMMAND`, `hook COMMAND`, `host NAME:PORT`, `folder PATH`, `file PATH`, `git`, `hex` or `outside`, with `*` for any text",
-            ),
-            (
-                self.action == AccessKind::Model && !all(|it| it.contains(['/', '*'])),
-                "a model is named PROVIDER/MODEL, as the targets of `aiex list models`",
+                connects && !self.except.is_empty(),
+                "`connect` takes no `except`",
             ),
         ];
         flaws
             .into_iter()
             .find(|(applies, _)| *applies)
             .map(|(_, flaw)| flaw.to_owned())
+            .or_else(|| self.invalid_pattern())
+    }
+
+    fn invalid_pattern(&self) -> Option<String> {
+        use AccessKind::{Command, Connect, Grant, Model, Project, Radar, Read, Tool, Write};
+        let (is_valid, form): (fn(&str) -> bool, _) = match self.action {
+            AccessKind::Risk => (
+                is_risk,
+                "a risk is `migration`, `deletion`, `network`, `command` or `edit`",
+            ),
+            Connect => (is_host, "`connect` takes HOST, HOST:PORT or *.DOMAIN"),
+            Read | Write => (
+                is_path,
+                "a path is relative to the project, without `..`; its only wildcards are `*`, which also crosses `/`, and up to three `**/`",
+            ),
+            Grant => (
+                is_grant,
+                "a grant is `service localhost:PORT`, `variable NAME`, `prefix WORDS`, `check COMMAND`, `hook COMMAND`, `host NAME:PORT`, `folder PATH`, `file PATH`, `git`, `hex` or `outside`, with `*` for any text",
+            ),
+            Model => (
+                |it| it.contains(['/', '*']),
+                "a model is named PROVIDER/MODEL, as the targets of `aiex list models`",
+            ),
+            Command | Project | Radar | Tool => return None,
+        };
+        let invalid = self
+            .on
+            .iter()
+            .chain(&self.except)
+            .find(|it| !is_valid(it))?;
+        Some(format!("{invalid:?} is invalid: {form}"))
     }
 
     pub(crate) fn explanation(&self) -> String {

@@ -188,7 +188,7 @@ impl SessionActor {
             end: TurnEnd::Failed {
                 code: ErrorCode::ApprovalDenied,
                 message: "a tool call of this turn was denied".to_owned(),
-                hint: "ask again, or pass --yes to approve file changes in advance".to_owned(),
+                hint: "ask again; to approve in advance, pass --yes, or allow one command with `aiex create rule`".to_owned(),
             },
         });
         self.commands(commands).await
