@@ -64,7 +64,7 @@ pub(crate) const MESSAGE_BYTES_MAX: usize = 64 << 20;
 pub struct Config {
     /// Limit for reaching one address.
     pub connect_timeout_ms: u64,
-    /// Limit for one unary call.
+    /// Limit for one unary call once it is sent. Behind 128 others of its method, it may first wait as long.
     pub call_timeout_ms: u64,
     /// How often an idle link is probed.
     pub keepalive_interval_ms: u64,

@@ -13,6 +13,8 @@ use tokio::time::Instant;
 
 /// How often the node is looked at while its data moves.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// How often the other nodes are, which takes a second when one is down.
+const OBSTACLE_EVERY: Duration = Duration::from_secs(5);
 /// How long the cluster may stay silent before the wait is given up; the node goes on leaving.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
@@ -50,6 +52,8 @@ pub(super) fn run(invocation: &Invocation, args: DecommissionNode) -> Result<Exi
 /// Waits until the node holds nothing and its id has ended.
 async fn gone(client: &Client, id: &str, output: &Output) -> Result<(), Error> {
     let mut heard = Instant::now();
+    let mut looked_for_obstacle = Instant::now();
+    let mut obstacle = None;
     loop {
         let request = ShowNodeRequest {
             node_id: id.to_owned(),
@@ -64,6 +68,15 @@ async fn gone(client: &Client, id: &str, output: &Output) -> Result<(), Error> {
                 output.progress(&error.message);
             }
             Err(error) => return Err(error.into()),
+        }
+        if looked_for_obstacle.elapsed() >= OBSTACLE_EVERY
+            && let Ok(cluster) = client.show_cluster(Default::default()).await
+        {
+            looked_for_obstacle = Instant::now();
+            let told = std::mem::replace(&mut obstacle, cluster.removal_obstacle(id));
+            if let Some(new) = obstacle.as_ref().filter(|_| obstacle != told) {
+                output.warn(new);
+            }
         }
         tokio::time::sleep(LOOK_EVERY).await;
     }

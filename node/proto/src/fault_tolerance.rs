@@ -34,6 +34,13 @@ impl ClusterStatus {
         });
         (others.count() < 3).then(|| format!("without {node}, fewer than three live nodes remain, so the cluster tolerates no failure; add a node"))
     }
+
+    /// The other nodes that a decommission of `node` may be waiting for.
+    pub fn removal_obstacle(&self, node: &str) -> Option<String> {
+        let silent = self.suspects.iter().map(String::as_str);
+        let names = Vec::from_iter(silent.filter(|it| *it != node)).join(", ");
+        (!names.is_empty()).then(|| format!("no answer from {names}, so the shards of {node} may be unable to move; start what is down, or see: aiex show cluster"))
+    }
 }
 
 #[cfg(test)]
@@ -70,5 +77,7 @@ mod tests {
         (cluster.suspects, cluster.nodes[1].state) = (vec!["n2".into()], "dead".into());
         assert!(cluster.stop_warning("n1").unwrap().contains("unavailable"));
         assert!(cluster.removal_warning("n1").is_some() && cluster.removal_warning("n2").is_none());
+        assert!(cluster.removal_obstacle("n1").unwrap().contains("from n2,"));
+        assert_eq!(cluster.removal_obstacle("n2"), None);
     }
 }
