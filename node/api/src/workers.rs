@@ -32,6 +32,15 @@ pub struct WorkerParts {
     pub wake: Notify,
 }
 
+impl WorkerParts {
+    /// Off the async workers, as it may read a file.
+    pub(crate) async fn read_secret(&self, reference: &str) -> Result<SecretString, String> {
+        let (read, reference) = (self.secret, reference.to_owned());
+        let secret = tokio::task::spawn_blocking(move || read(&reference)).await;
+        secret.map_err(|error| error.to_string())?
+    }
+}
+
 impl Default for WorkerParts {
     fn default() -> Self {
         Self {

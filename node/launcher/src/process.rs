@@ -74,14 +74,9 @@ impl ChildWorkers {
     }
 
     async fn spawn(&self, slot: usize, mut launch: WorkerLaunch) -> io::Result<Child> {
-        self.clear(slot).await?;
-        fs::DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(self.place(slot))?;
-        launch.directory = self.place(slot).canonicalize()?;
-        let log = fs::File::create(launch.directory.join(LOG))?;
-        log.try_lock()?;
+        let place = self.place(slot);
+        let log;
+        (launch.directory, log) = tokio::task::spawn_blocking(move || prepare(&place)).await??;
         let mut child = Command::new(&self.program)
             .args(["serve", "worker", "-"])
             .current_dir(&launch.directory)
@@ -216,6 +211,18 @@ fn remove(top: &Path) -> io::Result<()> {
         waiting.extend(inside.map(|it| it.path()));
     }
     fs::remove_dir_all(top)
+}
+
+/// Makes a worker's directory anew; gives its real path, and its locked log.
+fn prepare(place: &Path) -> io::Result<(PathBuf, fs::File)> {
+    remove(place)?;
+    fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(place)?;
+    let log = fs::File::create(place.join(LOG))?;
+    log.try_lock()?;
+    Ok((place.canonicalize()?, log))
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use aiex_session::{
 use aiex_tool_calls::{RunCommand, needs_approval};
 use tokio::sync::oneshot;
 
-const UNATTENDED: &str = "This runs unattended, on a worker. Aiex commits and publishes your changes, so do not use Git to write. All tests and project checks run when you end. Your last message is the summary that reviewers read. If you cannot go on without a decision, change nothing and end your message with the question.";
+const UNATTENDED: &str = "This runs unattended, on a worker. Aiex commits and publishes your changes, so do not use Git to write. `commit` and `run_subtask` are unavailable here. All tests and project checks run when you end. Your last message is the summary that reviewers read. If you cannot go on without a decision, change nothing and end your message with the question.";
 const HOLD_MS: i64 = 30_000;
 const IN_ADVANCE: &str = "approved in advance, when the session was sent to a background worker";
 

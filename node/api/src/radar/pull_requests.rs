@@ -55,12 +55,8 @@ async fn ask_forge(services: &Services, tree: &LiveTree) -> Option<()> {
         .config
         .forge_for(&work.request.remote.as_ref()?.repository, &team)
         .ok()?;
-    let (read, reference) = (services.workers.secret, forge.token.clone());
-    let token = crate::tasks::computing(move || read(&reference)).await;
-    match forge
-        .is_open(url, token.ok()?.ok()?, published.number?)
-        .await
-    {
+    let token = services.workers.read_secret(&forge.token).await;
+    match forge.is_open(url, token.ok()?, published.number?).await {
         Ok(false) => services.radar.clear_worker(session),
         Ok(true) if tree.branch.is_empty() => {
             let lasting = LiveTree {

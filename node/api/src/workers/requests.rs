@@ -272,7 +272,7 @@ pub(super) async fn webhook(
     project: &str,
     url: &str,
 ) -> Result<(Webhook, Vec<u8>), (String, &'static str)> {
-    let key = signing_key(services).map_err(|cause| {
+    let key = signing_key(services).await.map_err(|cause| {
         let hint = "omit the webhook, or ask an operator to set a valid workers.webhook_secret";
         (cause, hint)
     })?;
@@ -290,15 +290,11 @@ pub(super) async fn webhook(
     Ok((receiver.map_err(|cause| (cause, hint))?, key))
 }
 
-fn signing_key(services: &Services) -> Result<Vec<u8>, String> {
-    let secret = (services.workers.secret)(
-        services
-            .workers
-            .config
-            .webhook_secret
-            .as_ref()
-            .ok_or("workers.webhook_secret is not set, so the webhook cannot be signed")?,
-    )?;
+async fn signing_key(services: &Services) -> Result<Vec<u8>, String> {
+    let reference = services.workers.config.webhook_secret.as_ref();
+    let reference =
+        reference.ok_or("workers.webhook_secret is not set, so the webhook cannot be signed")?;
+    let secret = services.workers.read_secret(reference).await?;
     aiex_launcher::webhook_key(secrecy::ExposeSecret::expose_secret(&secret))
 }
 

@@ -257,7 +257,7 @@ impl<'s> Supervised<'s> {
                 )
                 .await;
         };
-        let (pool, launch) = match self.describe(work, job, token.text.expose_secret()) {
+        let (pool, launch) = match self.describe(work, job, token.text.expose_secret()).await {
             Ok(described) => described,
             Err(cause) => return self.give_up(cause).await,
         };
@@ -291,7 +291,7 @@ impl<'s> Supervised<'s> {
         }
     }
 
-    fn describe(
+    async fn describe(
         &self,
         work: &SentWork,
         job: WorkerJob,
@@ -326,16 +326,21 @@ impl<'s> Supervised<'s> {
                     .clone()
                     .filter(|_| self.services.console.enabled)
                     .map(String::from),
-                token: (parts.secret)(&known.token)?.expose_secret().to_owned(),
+                token: parts
+                    .read_secret(&known.token)
+                    .await?
+                    .expose_secret()
+                    .to_owned(),
             });
         }
+        let ca_pem = match &config.ca_file {
+            Some(file) => Some(tokio::fs::read_to_string(file).await),
+            None => None,
+        };
         let launch = WorkerLaunch {
             session_id: self.stored.session.to_string(),
             endpoint: parts.endpoint.clone(),
-            ca_pem: config
-                .ca_file
-                .as_ref()
-                .map(std::fs::read_to_string)
+            ca_pem: ca_pem
                 .transpose()
                 .map_err(|error| format!("workers.ca_file: {error}"))?,
             token: token.to_owned(),
