@@ -9,20 +9,29 @@ use aiex_governance::{Refusal, blocking};
 use aiex_proto::v1;
 use aiex_security::{Permit, SessionRead};
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tokio::sync::Semaphore;
 
 const MAPS_KEPT_MAX: u64 = 16;
+/// Maps and searches at once; each may hold a whole project's index.
+const ANALYSES_MAX: usize = 4;
 const HITS_MAX: usize = 12;
 const HIT_LINES_MAX: u32 = 40;
 const FINDINGS_MAX: usize = 100;
 
 /// Maps by workspace, whose id names its contents. Findings take seconds in a large project.
-pub(crate) struct CodeMaps(moka::sync::Cache<String, v1::ShowCodeReply>);
+pub(crate) struct CodeMaps {
+    kept: moka::sync::Cache<String, v1::ShowCodeReply>,
+    analyses: Arc<Semaphore>,
+}
 
 impl Default for CodeMaps {
     fn default() -> Self {
-        Self(moka::sync::Cache::new(MAPS_KEPT_MAX))
+        Self {
+            kept: moka::sync::Cache::new(MAPS_KEPT_MAX),
+            analyses: Arc::new(Semaphore::new(ANALYSES_MAX)),
+        }
     }
 }
 
@@ -47,10 +56,18 @@ pub(super) async fn show(
         .policy
         .open_project(&permit.principal().user, &workspace)
         .await?;
+    if wanted.query.trim().is_empty()
+        && let Some(map) = maps.kept.get(&workspace)
+    {
+        return Ok(map);
+    }
     let workspaces = Arc::clone(&services.workspaces);
-    let maps = maps.0.clone();
+    let place = Arc::clone(&maps.analyses).acquire_owned().await;
+    let maps = maps.kept.clone();
     let (runtime, span) = (tokio::runtime::Handle::current(), tracing::Span::current());
     let work = move || {
+        // the work goes on when its caller gives up
+        let _place = place;
         // files may have to be fetched from other nodes
         let _context = (runtime.enter(), span.enter());
         let index = workspaces.index(&workspace)?;
@@ -71,6 +88,12 @@ fn map(index: &ProjectIndex) -> v1::ShowCodeReply {
     let names = BTreeSet::from_iter(modules.iter().map(|it| &it.module));
     let mut dependencies = dependencies::between_modules(graph, &sources);
     dependencies.retain(|it| names.contains(&it.from) && names.contains(&it.to));
+    // as in the picture: a router uses its controllers, though it calls none
+    let (mut uses, mut used_by) = (BTreeMap::new(), BTreeMap::new());
+    for it in &dependencies {
+        *uses.entry(it.from.clone()).or_insert(0) += 1;
+        *used_by.entry(it.to.clone()).or_insert(0) += 1;
+    }
     let mut findings = findings::of_project(graph, &sources);
     findings.sort_by_key(|it| Reverse(it.severity));
     v1::ShowCodeReply {
@@ -80,11 +103,11 @@ fn map(index: &ProjectIndex) -> v1::ShowCodeReply {
             lines: it.lines,
         })),
         modules: Vec::from_iter(modules.into_iter().map(|it| v1::CodeModule {
-            name: it.module,
             lines: it.lines,
             functions: it.functions.len() as u64,
-            uses: it.fan_out,
-            used_by: it.fan_in,
+            uses: uses.get(&it.module).copied().unwrap_or(0),
+            used_by: used_by.get(&it.module).copied().unwrap_or(0),
+            name: it.module,
         })),
         findings_total: findings.len() as u64,
         findings: Vec::from_iter(findings.into_iter().take(FINDINGS_MAX).map(|it| {
