@@ -111,6 +111,22 @@ fn a_review_of_binary_files_says_that_no_tests_ran() -> Result<()> {
 }
 
 #[test]
+fn a_review_says_when_only_line_endings_changed() -> Result<()> {
+    let world = tested_shop(Script::of_steps([]))?;
+    let converted = world.read("mix.exs")?.replace('\n', "\r\n");
+    for (more, is_said) in [("", true), ("# more\r\n", false)] {
+        world.write("mix.exs", format!("{converted}{more}"))?;
+        let ran = world.run(&["review", "changes", "--no-tests", "--no-model"])?;
+        ensure!(
+            ran.expect(0)?.contains("only line endings") == is_said,
+            "{}",
+            ran.stdout
+        );
+    }
+    Ok(())
+}
+
+#[test]
 fn a_syntax_error_fails_a_review_without_tests() -> Result<()> {
     let world = tested_shop(Script::of_steps([]))?;
     world.write("lib/broken.ex", "defmodule Broken do def (\n")?;

@@ -32,6 +32,9 @@ pub(super) struct ReviewedFile {
     pub(super) path: String,
     pub(super) change: ChangeWord,
     pub(super) diff: String,
+    /// The diff's lines look the same on both sides.
+    #[serde(skip)]
+    pub(super) only_line_endings: bool,
     pub(super) functions: Vec<ChangedFunction>,
     pub(super) new_findings: Vec<Finding>,
     /// Changed lines that no affected test runs; `None` where that was not measured.
@@ -133,6 +136,10 @@ impl ReviewedFile {
             path: change.path.clone(),
             change: ChangeWord::of(before.is_some(), after.is_some()),
             diff: unified_diff(&change.path, before, after),
+            only_line_endings: before != after
+                && before
+                    .zip(after)
+                    .is_some_and(|(old, new)| old.lines().eq(new.lines())),
             functions: changed_functions(&change.path, graphs),
             new_findings,
             untested_lines: None,

@@ -67,6 +67,9 @@ fn file(file: &ReviewedFile, theme: Theme) -> String {
     )];
     let hunks = file.diff.splitn(3, '\n').nth(2).filter(|it| !it.is_empty());
     lines.extend(hunks.map(|it| painted(it, theme)));
+    if file.only_line_endings {
+        lines.push(theme.faint("  only line endings changed"));
+    }
     // of a new function that nobody calls yet the diff says all
     let telling = file
         .functions
