@@ -377,14 +377,18 @@ impl<Tools> PreparedTurn<'_, Tools> {
         for note in &order.notes {
             session_calls::leave_note(client, &summary.session_id, note.clone()).await?;
         }
-        if let (Task::Ask { .. }, Some(tools)) =
-            (&order.task, mcp_servers::offer(&self.workplace.state))
+        // a fork has its parent's tools, whose servers may be on another machine
+        let tools = mcp_servers::offer(&self.workplace.state)
+            .or_else(|| (!summary.parent_session_id.is_empty()).then(Vec::new));
+        let has_tools = tools.as_ref().is_some_and(|it| !it.is_empty());
+        if let (Task::Ask { .. }, Some(tools)) = (&order.task, tools)
             && let Err(error) = session_calls::update(
                 client,
                 &summary.session_id,
                 &SessionChange::OfferTools { tools },
             )
             .await
+            && has_tools
         {
             self.invocation.output.warn(&printable(&format!(
                 "the tools of MCP servers are unavailable: {error}; {}",

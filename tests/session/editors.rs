@@ -118,6 +118,7 @@ fn another_server_runs_in_the_sandbox_and_only_as_it_was_pinned() -> Result<()> 
         ])?
         .expect(0)?;
     ensure!(call()? == "true,false");
+    a_fork_elsewhere_has_no_such_tools(&world)?;
     world
         .run(&["ask", "--model", "scripted", "what is there?"])?
         .expect(5)?;
@@ -142,6 +143,23 @@ fn another_server_runs_in_the_sandbox_and_only_as_it_was_pinned() -> Result<()> 
         .run(&["create", "server", "files", "--url", &url])?
         .expect(0)?;
     ensure!(call()? == "true,true" && server.wait()?.success());
+    Ok(())
+}
+
+fn a_fork_elsewhere_has_no_such_tools(world: &World) -> Result<()> {
+    let fork = world.document(&["fork", "session", &world.last_session()?])?;
+    let fork = fork["session_id"].as_str().context("no fork")?;
+    let home = tempfile::tempdir()?;
+    let elsewhere = aiex_tests::CommandLine::new(home.path(), &world.project, Some(&world.node))?;
+    let offered = || {
+        world
+            .requests()
+            .pop()
+            .is_some_and(|it| it["tools"].to_string().contains("mcp__"))
+    };
+    ensure!(offered());
+    let ran = elsewhere.run(["ask", "--model", "scripted", "--session", fork, "and now?"])?;
+    ensure!(!offered(), "{}", ran.stderr);
     Ok(())
 }
 
