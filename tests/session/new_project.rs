@@ -47,6 +47,8 @@ fn a_project_is_made_and_grows_by_the_other_verbs() -> Result<()> {
     ensure!(taken.contains("is not empty"), "{taken}");
 
     let umbrella = top.join("acme");
+    let beside = beginner.run(&umbrella, &["create", "project", "stall"], 5)?;
+    ensure!(beside.contains("acme/apps/stall"), "{beside}");
     let stall = [
         "create",
         "project",

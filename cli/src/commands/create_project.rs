@@ -13,6 +13,7 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, Workplace};
 use crate::person::Person;
+use crate::project::umbrella_around;
 use aiex_analysis::project_gen::{self, GeneratedProject, ProjectRequest, ProjectShape};
 use aiex_contract::Obstacle;
 use aiex_executor::tool_host::Limits;
@@ -34,6 +35,14 @@ pub(super) fn run(invocation: &Invocation, args: &CreateProject) -> Result<Exit,
     let output = &invocation.output;
     let site = TargetDirectory::find(&invocation.environment.cwd, args.path())?;
     let mut project = generate(&site, args)?;
+    let in_apps = site.directory.with_file_name("apps").join(&site.app);
+    if site.umbrella.is_none() && umbrella_around(&in_apps).is_some() {
+        output.warn(&format!(
+            "{} is outside of the umbrella's `apps`, so Mix will not build it; for an application of the umbrella, name {}",
+            site.app,
+            in_apps.display()
+        ));
+    }
     let is_web = args.shape() == ProjectShape::Web;
     // phx.new would have to run inside an umbrella to join it
     let phoenix =
