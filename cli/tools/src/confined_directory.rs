@@ -338,20 +338,21 @@ impl Root {
     }
 }
 
+/// A link is [`Errno::LOOP`], whatever the system calls it.
 fn open_name(directory: BorrowedFd<'_>, name: &str, flags: OFlags) -> rustix::io::Result<OwnedFd> {
     let flags = flags | OFlags::CLOEXEC | OFlags::NOFOLLOW;
-    retry_on_intr(|| fs::openat(directory, name, flags, Mode::empty()))
-}
-
-/// Opens a directory on the way; a link there is [`Errno::LOOP`], whatever the system calls it.
-fn enter(directory: BorrowedFd<'_>, name: &str) -> rustix::io::Result<OwnedFd> {
-    open_name(directory, name, TO_PASS | OFlags::DIRECTORY).map_err(|errno| {
+    retry_on_intr(|| fs::openat(directory, name, flags, Mode::empty())).map_err(|errno| {
         let found = fs::statat(directory, name, AtFlags::SYMLINK_NOFOLLOW);
         match found.map(|stat| FileType::from_raw_mode(stat.st_mode)) {
             Ok(FileType::Symlink) => Errno::LOOP,
             _ => errno,
         }
     })
+}
+
+/// Opens a directory on the way.
+fn enter(directory: BorrowedFd<'_>, name: &str) -> rustix::io::Result<OwnedFd> {
+    open_name(directory, name, TO_PASS | OFlags::DIRECTORY)
 }
 
 /// The width of a link count differs between systems.

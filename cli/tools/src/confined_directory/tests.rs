@@ -86,6 +86,8 @@ fn follows_no_link_anywhere() {
         place.inside.path().join("magic"),
     )
     .unwrap();
+    let error = place.root.open_directory(&path("dir")).unwrap_err();
+    assert!(matches!(error, Error::Escape { .. }), "{error}");
     for name in ["dir/secret", "file", "magic"] {
         let error = place.root.read_text(&path(name)).unwrap_err();
         assert!(matches!(error, Error::Escape { .. }), "{name}: {error}");
