@@ -130,10 +130,10 @@ bench-elixir: ## how well the Elixir project at PROJECT=DIR is understood, chang
 
 bench-release: shipped ## today's programs against the last release, in turns; fails when one is a quarter worse
 	@tests/setup plots
-	@tests/last_release --release
+	@tests/last_release --profile shipped
 	cargo build --release --locked -p aiex-bench
 	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(SHIPPED) --corpus $(AIEX_CORPUS) \
-		--earlier $(AIEX_CACHE)/earlier/release --only release --rounds 5 --strict
+		--earlier $(AIEX_CACHE)/earlier/shipped --only release --rounds 5 --strict
 
 kubernetes: ## a Kubernetes on this machine, three pods and the main job
 	@tests/setup pods
