@@ -158,7 +158,7 @@ async fn send(
         request.terms.ignored.iter().map(Into::into).collect();
     for _ in 0..READINGS_MAX {
         let held = hold(output, link, &request, options).await?;
-        output.progress("sending the files");
+        output.progress("reading the files");
         let created = own_work::created_by_session(link).await?;
         let mut store = Checkpoints::open(&config, now_unix_ms())?;
         let (tree, left) = checkout::read(&mut store, workplace, &held.restrictions, &ignored)?;
@@ -180,6 +180,7 @@ async fn send(
         request.checkout = Some(own.checkout.clone());
         request.terms.uncommitted = origin::uncommitted(&own, request.remote.as_ref());
         send_seeds(output, workplace, link, &mut request, &held.restrictions).await?;
+        output.progress("sending the files");
         link.upload(&store, None, tree).await?;
         drop(store);
         (request.tree, request.workspace_id) = (
@@ -242,11 +243,13 @@ async fn send_seeds(
     rules: &aiex_contract::Restrictions,
 ) -> Result<(), Error> {
     let (root, terms) = (&workplace.project.root, &request.terms);
+    output.progress("sending the dependencies");
     request.dependencies = dependencies::send(link, root, rules).await?;
     // a map names the functions of all files
     if rules.unreadable.is_empty() && workplace.settings.exclude.is_empty() {
         aiex_worker::test_maps::send(link, &workplace.state.tools_dir()).await?;
     }
+    output.progress("sending the Git history");
     if !terms.head.is_empty()
         && let Err(error) = aiex_worker::history::send(
             link,
