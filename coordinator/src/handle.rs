@@ -128,11 +128,21 @@ impl Handle {
         let Ok(local) = self.local() else {
             return Owner::Unknown;
         };
-        match local.leader(group_of(Some(shard)), 0) {
+        let group = group_of(Some(shard));
+        match local.leader(group, 0) {
             Leader::Here(_) => Owner::Here,
-            Leader::There(node) => Owner::There(node),
+            Leader::There(node) => Owner::There(local.remote_leader(group).unwrap_or(node)),
             Leader::Unknown => Owner::Unknown,
         }
+    }
+
+    /// Corrects [`Handle::owner`] on a node without a replica of `shard`, which hears of no election. Cancel-safe.
+    pub fn look_up_owner(&self, shard: ShardId) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if let Ok(local) = self.local() {
+                local.look_up_leader(group_of(Some(shard))).await;
+            }
+        })
     }
 
     /// Returns the epoch in which this node owns `shard`, its state whole. What acts for the shard stops when that is

@@ -28,6 +28,7 @@ mod peer_requests;
 mod placement_loop;
 mod quota;
 mod registry;
+mod remote_leaders;
 mod remote_reads;
 mod replica_reconciler;
 mod report;

@@ -21,6 +21,7 @@ use crate::{
     coordinator::blocking,
     group_factory::{Bootstrap, GroupFactory, METADATA},
     quota::Admission,
+    remote_leaders::RemoteLeaders,
     remote_reads::RemoteReads,
     report::{GroupReport, NodeReport},
 };
@@ -40,6 +41,7 @@ pub(crate) struct LocalNode {
     pub(crate) metadata: Arc<Group>,
     pub(crate) peers: Option<Peers>,
     pub(crate) views: RemoteReads,
+    pub(crate) remote_leaders: RemoteLeaders,
     pub(crate) blob_status: BlobStatus,
     /// Admission by the limits of the cluster; open reservations keep it alive after the node has stopped.
     pub(crate) quota: Arc<Admission>,
@@ -67,6 +69,7 @@ impl LocalNode {
             facts,
             group_factory,
             metadata,
+            remote_leaders: RemoteLeaders::default(),
             peers,
             views: RemoteReads::default(),
             blob_status: BlobStatus::default(),

@@ -114,7 +114,7 @@ impl LocalNode {
     }
 
     /// Other nodes that may lead `group`, the likeliest first.
-    fn candidates(&self, group: GroupId) -> Vec<NodeId> {
+    pub(crate) fn candidates(&self, group: GroupId) -> Vec<NodeId> {
         let table = self.table();
         let mut nodes: Vec<NodeId> = match table.shard(ShardId(group.0)) {
             Some(entry) => {
@@ -277,7 +277,11 @@ impl LocalNode {
         }
     }
 
-    async fn remote_read_index(&self, node: NodeId, group: GroupId) -> Result<u64, Error> {
+    pub(crate) async fn remote_read_index(
+        &self,
+        node: NodeId,
+        group: GroupId,
+    ) -> Result<u64, Error> {
         let request = PeerRequest::ReadIndex { group: group.0 };
         match self.ask(node, &request, &[], RESPONSE_TIMEOUT).await? {
             (PeerResponse::Index(index), _) => Ok(index),

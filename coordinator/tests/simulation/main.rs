@@ -86,6 +86,7 @@ fn simulate(seed: u64) {
         "restart_within_lease" => scenarios::restart_within_lease(&mut world),
         "draining_candidate" => scenarios::draining_candidate(&mut world),
         "shrink_beside_silence" => scenarios::shrink_beside_silence(&mut world),
+        "owner_without_replica" => scenarios::owner_without_replica(&mut world),
         "failover" => scenarios::failover(&mut world),
         other => panic!("there is no scenario {other}"),
     };
@@ -165,6 +166,11 @@ fn a_draining_node_leaves_an_election_to_the_others() {
 #[test]
 fn a_group_does_not_shrink_onto_a_silent_node() {
     play_seeds(scenario_seeds(), Some("shrink_beside_silence"));
+}
+
+#[test]
+fn a_node_without_a_replica_finds_a_new_leader() {
+    play_seeds(scenario_seeds(), Some("owner_without_replica"));
 }
 
 /// A scenario has few ways to go, so it gets one seed for each hundred of the storm.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use aiex_coordinator::Handle;
+use aiex_coordinator::{Handle, Owner};
 use tokio::sync::oneshot;
 
 use crate::{
@@ -139,6 +139,43 @@ pub(crate) fn shrink_beside_silence(world: &mut World) -> String {
     world.network.set_weather(Weather::default());
     let left = world.until(REST_MS, "the node has left", World::is_settled);
     format!("the node left {left} ms after the silence")
+}
+
+/// Of four nodes, one has no replica of a shard. It must find the successor of a silent leader, whom the table still prefers.
+pub(crate) fn owner_without_replica(world: &mut World) -> String {
+    world.add_node();
+    world.pass(5_000);
+    world.until(REST_MS, "the fourth node has its share", World::is_balanced);
+    let table = world.table().expect("a table");
+    let (shard, entry) = table.shards().next().expect("a shard");
+    let preferred = entry.preferred_leader.expect("a preferred leader");
+    let silent = world.index_of(preferred);
+    let others = Vec::from_iter((0..4).filter(|it| *it != silent));
+    let lacks = |it: &usize| {
+        !entry
+            .holders
+            .contains(&world.nodes[*it].id.expect("a member"))
+    };
+    let outsider = others
+        .iter()
+        .copied()
+        .find(lacks)
+        .expect("a node without a replica");
+    let owner = |world: &World, index: usize| world.nodes[index].handle().expect("up").owner(shard);
+
+    cut(world, silent, &others);
+    world.pass(3_000);
+    assert_eq!(owner(world, outsider), Owner::There(preferred));
+    ask(world, outsider, |handle| async move {
+        handle.look_up_owner(shard).await;
+    });
+    world.pass(300);
+    let leader = others.iter().find(|it| owner(world, **it) == Owner::Here);
+    let leader = world.nodes[*leader.expect("a new leader")]
+        .id
+        .expect("a member");
+    assert_eq!(owner(world, outsider), Owner::There(leader));
+    format!("{leader} was found in the place of {preferred}")
 }
 
 /// Waits until a node other than `old` leads the shard of `book` and has acknowledged `note`; returns how long that took.

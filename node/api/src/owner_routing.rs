@@ -21,6 +21,8 @@ const TRIES_MAX: u32 = 8;
 const FIRST_PAUSE: Duration = Duration::from_millis(40);
 /// How often a pause looks whether the owner has changed, which ends it.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
+/// During an election a lookup would wait for the silent node; a new one finds the winner sooner.
+const LOOKUP_MAX: Duration = Duration::from_millis(300);
 
 /// What an owner that has handed over gets to finish a call.
 const LAST_ANSWER: Duration = Duration::from_millis(500);
@@ -96,6 +98,7 @@ impl<'a> OwnerSearch<'a> {
         let deposed = async {
             while [self.asked, Owner::Unknown].contains(&self.peers.owner(self.shard)) {
                 tokio::time::sleep(LAST_ANSWER).await;
+                self.look_up_owner().await;
             }
             tokio::time::sleep(LAST_ANSWER).await;
         };
@@ -141,6 +144,11 @@ impl<'a> OwnerSearch<'a> {
             && [self.asked, Owner::Unknown].contains(&self.peers.owner(self.shard))
     }
 
+    async fn look_up_owner(&self) {
+        let lookup = self.peers.look_up_owner(self.shard);
+        tokio::time::timeout(LOOKUP_MAX, lookup).await.ok();
+    }
+
     /// Waits until the owner is another one than was asked, but not for long. True when it is.
     async fn pause(&mut self, refusal: Refusal) -> Result<bool, Refusal> {
         self.tries += 1;
@@ -151,6 +159,7 @@ impl<'a> OwnerSearch<'a> {
         tracing::debug!(shard = %self.shard, tries = self.tries, reason, "retrying the session owner lookup");
         let until = Instant::now() + pause_after(self.tries, rand::random());
         while Instant::now() < until {
+            self.look_up_owner().await;
             tokio::time::sleep(LOOK_EVERY).await;
             if self.peers.owner(self.shard) != self.asked {
                 return Ok(true);

@@ -3,12 +3,18 @@
 //! Not liveness and not placement: those are the coordinator's. A test puts nodes of its own behind this.
 
 use aiex_coordinator::{Error, Handle, NodeId, NodeState, Owner, ShardId};
+use std::pin::Pin;
 use tonic::transport::Channel;
 
 /// Where the other nodes are.
 pub trait Peers: Send + Sync {
     /// Which node does the work of a shard; a hint, as the owner itself has the last word.
     fn owner(&self, shard: ShardId) -> Owner;
+
+    /// Brings [`Self::owner`] up to date where that does not happen by itself. Cancel-safe.
+    fn look_up_owner(&self, _shard: ShardId) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
+        Box::pin(async {})
+    }
 
     /// The connection to another node, where its services answer as they do here.
     ///
@@ -23,6 +29,10 @@ pub trait Peers: Send + Sync {
 impl Peers for Handle {
     fn owner(&self, shard: ShardId) -> Owner {
         Self::owner(self, shard)
+    }
+
+    fn look_up_owner(&self, shard: ShardId) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
+        Self::look_up_owner(self, shard)
     }
 
     fn client_channel(&self, node: NodeId) -> Result<Channel, Error> {

@@ -40,7 +40,7 @@ impl Peers for Seen {
 
 const THERE: Owner = Owner::There(NodeId(2));
 
-fn search(seen: &Seen) -> OwnerSearch<'_> {
+fn search(seen: &dyn Peers) -> OwnerSearch<'_> {
     OwnerSearch::begin(
         seen,
         Box::leak(Box::default()),
@@ -51,6 +51,46 @@ fn search(seen: &Seen) -> OwnerSearch<'_> {
 
 fn unavailable() -> Result<(), Refusal> {
     Err(no_owner())
+}
+
+/// A node without a replica: it names the preferred leader until it looks.
+struct WithoutReplica(Mutex<Owner>);
+
+impl Peers for WithoutReplica {
+    fn owner(&self, _: ShardId) -> Owner {
+        *self.0.lock().unwrap()
+    }
+
+    fn look_up_owner(&self, _: ShardId) -> futures_util::future::BoxFuture<'_, ()> {
+        Box::pin(async { *self.0.lock().unwrap() = Owner::There(NodeId(3)) })
+    }
+
+    fn client_channel(&self, node: NodeId) -> Result<Channel, aiex_coordinator::Error> {
+        Seen::of(&[]).client_channel(node)
+    }
+
+    fn others(&self) -> Vec<NodeId> {
+        vec![NodeId(2), NodeId(3)]
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_leader_is_looked_up_when_the_preferred_one_refuses_or_hangs() {
+    for hangs in [false, true] {
+        let peers = WithoutReplica(Mutex::new(THERE));
+        let mut search = search(&peers);
+        assert!(matches!(search.way().await, Ok(Way::There(it)) if it.node() == NodeId(2)));
+        let tried = if hangs {
+            let hanging = search.unless_deposed(std::future::pending());
+            tokio::time::timeout(LAST_ANSWER * 3, hanging)
+                .await
+                .unwrap()
+        } else {
+            unavailable()
+        };
+        assert_eq!(search.settled(tried).await, None);
+        assert!(matches!(search.way().await, Ok(Way::There(it)) if it.node() == NodeId(3)));
+    }
 }
 
 #[tokio::test(start_paused = true)]
