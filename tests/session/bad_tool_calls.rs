@@ -110,7 +110,7 @@ fn out_of_the_project() -> Vec<Case> {
         ("read_file", read("lib/link.ex"), "denied", link),
         ("read_file", read("lib/out/secret.txt"), "denied", link),
         ("list_files", read(".."), "denied", dots),
-        ("search_text", search, "failed", "not a directory"),
+        ("search_text", search, "denied", link),
         ("write_file", write("../new.txt"), "denied", dots),
         ("write_file", write("lib/out/new.txt"), "denied", link),
         ("write_file", write("/etc/aiex-new"), "denied", "absolute"),
