@@ -122,7 +122,7 @@ async fn own_older_than(
     while after.is_some() {
         let query = SessionQuery {
             include_archived: state == "archived",
-            // a new fork was last changed when its last event happened in the parent
+            // a fork from before 0.4.0 has the time of its last event in the parent
             filter: Some(Arc::new(move |summary| {
                 summary.state() == state && summary.created_unix_ms <= moment
             })),

@@ -48,7 +48,7 @@ impl SessionSummary {
             head_seq: state.head,
             turns: state.turns,
             created_unix_ms: state.created_at_unix_ms,
-            updated_unix_ms: state.updated_at_unix_ms,
+            updated_unix_ms: state.updated_at_unix_ms.max(state.created_at_unix_ms),
             forked_from: state.forked_from,
             preview: state.for_forks.last_asked.clone(),
             access: state.access.clone(),
@@ -86,7 +86,9 @@ impl SessionSummary {
     }
 
     fn take(&mut self, seq: Seq, at_unix_ms: i64, event: &Event) {
-        (self.head_seq, self.updated_unix_ms) = (seq, at_unix_ms);
+        self.head_seq = seq;
+        // the events that a fork inherits are older than the fork
+        self.updated_unix_ms = at_unix_ms.max(self.created_unix_ms);
         self.access.apply(&self.owner, event);
         TaskStanding::apply(&mut self.task, event);
         match event {
@@ -139,6 +141,18 @@ impl SessionSummary {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_fork_was_not_changed_before_it_was_made() {
+        let mut summary = SessionSummary {
+            created_unix_ms: 900,
+            ..Default::default()
+        };
+        summary.take(2, 100, &Event::SessionArchived);
+        assert_eq!(summary.updated_unix_ms, 900);
+        summary.take(3, 950, &Event::SessionUnarchived);
+        assert_eq!(summary.updated_unix_ms, 950);
+    }
 
     #[test]
     fn a_fork_counts_its_own_replies_although_its_clock_is_behind() {
