@@ -11,7 +11,7 @@ pub use console_calls::WatchedSession;
 
 use crate::call::CallIds;
 use crate::call_queue::CallQueue;
-use crate::dial::dial;
+use crate::dial::{dial, none_reachable};
 use crate::endpoints::Endpoints;
 use crate::note_stream::NoteMerger;
 use crate::{Error, Token};
@@ -217,10 +217,7 @@ impl Client {
                 Err(reason) => reasons.push(format!("{address}: {reason}")),
             }
         }
-        Err(Error::unreachable(format!(
-            "no node is reachable ({})",
-            reasons.join("; ")
-        )))
+        Err(none_reachable(&reasons))
     }
 
     /// The live channel if there is one, and the token is in time.

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::Config;
+use crate::{Config, Error};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use hyper_util::client::legacy::connect::{HttpConnector, proxy::Tunnel};
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
@@ -13,6 +13,21 @@ use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Uri};
 
 /// Silence after which another connection is tried beside the first.
 const NEXT_DIAL_AFTER: Duration = Duration::from_millis(300);
+
+/// What hyper-util says of status 407; the type of its error is private.
+const PROXY_REFUSED: &str = "proxy authorization required";
+
+/// The error when no address could be dialled, with the reason for each.
+pub(crate) fn none_reachable(reasons: &[String]) -> Error {
+    let mut error = Error::unreachable(format!("no node is reachable ({})", reasons.join("; ")));
+    if reasons.iter().all(|it| it.contains(PROXY_REFUSED)) {
+        // repeating a wrong password may lock the account
+        error.retryable = false;
+        "check the user and password in HTTPS_PROXY, or add the cluster to NO_PROXY"
+            .clone_into(&mut error.hint);
+    }
+    error
+}
 
 pub(crate) async fn dial(address: &str, config: &Config) -> Result<Channel, String> {
     let endpoint = endpoint(address, config)?;
