@@ -52,9 +52,11 @@ impl Prompt {
 
     pub(super) fn set(&mut self, text: &str) {
         self.area = area();
-        self.pasted = PastedTexts::default();
+        self.pasted.forget_labels();
         self.chosen = 0;
-        self.paste(text);
+        for piece in self.pasted.pieces(text) {
+            self.paste(piece);
+        }
     }
 
     /// Shows a text to edit; ↑ recalls what was typed.
@@ -308,6 +310,19 @@ mod tests {
         assert!(prompt.paste(&log) && prompt.height(80) == 1);
         assert_eq!(prompt.take(), log.trim());
         assert!(!prompt.paste(&"x".repeat(BYTES_MAX + 1)));
+    }
+
+    #[test]
+    fn what_was_typed_around_a_paste_can_be_edited_after_a_recall() {
+        let (mut prompt, log) = (typed("why "), "log\n".repeat(600));
+        assert!(prompt.paste(&log) && prompt.paste(" and ") && prompt.paste(&log.to_uppercase()));
+        let sent = prompt.take();
+        prompt.key(KeyCode::Up.into());
+        assert_eq!(prompt.text(), sent);
+        assert_eq!(
+            prompt.area.lines(),
+            ["why [text 1: 600 lines] and [text 2: 600 lines]"]
+        );
     }
 
     fn random_key(random: &mut StdRng, plain: &[KeyCode], with_control: &str) -> KeyEvent {

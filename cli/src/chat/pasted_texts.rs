@@ -2,19 +2,52 @@
 
 use std::ops::Range;
 
-/// Labels, each with its text.
+const RECENT_MAX: usize = 16;
+
 #[derive(Debug, Default)]
-pub(super) struct PastedTexts(Vec<(String, String)>);
+pub(super) struct PastedTexts {
+    /// Labels, each with its text.
+    labelled: Vec<(String, String)>,
+    /// The texts of earlier prompts, newest first.
+    recent: Vec<String>,
+}
 
 impl PastedTexts {
+    pub(super) fn forget_labels(&mut self) {
+        for (_, text) in self.labelled.drain(..) {
+            self.recent.retain(|it| *it != text);
+            self.recent.insert(0, text);
+        }
+        self.recent.truncate(RECENT_MAX);
+    }
+
+    /// Splits a recalled prompt into recent pastes and what was typed between them.
+    pub(super) fn pieces<'t>(&self, mut text: &'t str) -> Vec<&'t str> {
+        let mut pieces = Vec::new();
+        // a prompt is trimmed when it is sent
+        let known = || self.recent.iter().flat_map(|it| [it.as_str(), it.trim()]);
+        while pieces.len() < 2 * RECENT_MAX
+            && let Some((at, paste)) = known()
+                .filter(|it| !it.is_empty())
+                .filter_map(|it| Some((text.find(it)?, it)))
+                .min_by_key(|it| it.0)
+        {
+            let (head, rest) = text.split_at(at + paste.len());
+            pieces.extend([&head[..at], &head[at..]]);
+            text = rest;
+        }
+        pieces.push(text);
+        pieces
+    }
+
     /// Gives its label.
     pub(super) fn add(&mut self, text: String) -> String {
         let label = format!(
             "[text {}: {} lines]",
-            self.0.len() + 1,
+            self.labelled.len() + 1,
             text.lines().count()
         );
-        self.0.push((label.clone(), text));
+        self.labelled.push((label.clone(), text));
         label
     }
 
@@ -42,7 +75,10 @@ impl PastedTexts {
 
     fn labels(&self, text: &str) -> impl Iterator<Item = (Range<usize>, &str)> {
         text.match_indices("[text ").filter_map(move |(at, _)| {
-            let (label, whole) = self.0.iter().find(|it| text[at..].starts_with(&it.0))?;
+            let (label, whole) = self
+                .labelled
+                .iter()
+                .find(|it| text[at..].starts_with(&it.0))?;
             Some((at..at + label.len(), whole.as_str()))
         })
     }
