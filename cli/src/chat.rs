@@ -279,6 +279,7 @@ impl Chat {
         }
         self.approvals.retain(|it| it.request.is_some());
         (self.conversation, self.loading, self.facts.presence) = Default::default();
+        (self.facts.is_on_worker, self.facts.owes_tools) = (false, false);
         (self.session, self.session_model) = (session, None);
         self.early_notes.clear();
         self.follow(tail);

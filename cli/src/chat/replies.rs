@@ -61,6 +61,9 @@ impl Chat {
                 {
                     self.session_model = Some(model.clone());
                 }
+                if let Event::Background(step) = &event {
+                    self.facts.follow_worker(step);
+                }
                 let seq = line["seq"].as_u64().unwrap_or_default();
                 self.conversation.event(seq, text(&line["actor"]), event);
             }
@@ -76,7 +79,10 @@ impl Chat {
             "answer_restarted" => self.conversation.restart_answer(),
             "question" => self.asked(line, None),
             "presence" => self.present(SessionPresence::deserialize(line).unwrap_or_default()),
-            "caught_up" => self.shown(),
+            "caught_up" => {
+                self.shown();
+                self.take_tools();
+            }
             "reconnecting" => self.facts.is_connected = false,
             "attached" => {
                 (self.facts.is_connected, self.facts.node) =
@@ -109,9 +115,18 @@ impl Chat {
         self.facts.presence = Some(presence);
         if !drove && self.facts.drives() && self.request(Purpose::is_exclusive).is_none() {
             self.actions.push(ChatAction::FindProject(project));
-            if lacks_tools {
-                self.run_words(&["resume", "session"], Purpose::Turn);
-            }
+            self.facts.owes_tools = true;
+        }
+        self.facts.owes_tools &= lacks_tools;
+        self.take_tools();
+    }
+
+    fn take_tools(&mut self) {
+        if self.loading.is_none()
+            && std::mem::take(&mut self.facts.owes_tools)
+            && !self.facts.is_on_worker
+        {
+            self.run_words(&["resume", "session"], Purpose::Turn);
         }
     }
 

@@ -4,6 +4,7 @@ use super::styled::{cut, faint, plain};
 use super::{Chat, Purpose};
 use crate::chat_settings::StatusItem;
 use crate::present::amounts::short;
+use aiex_contract::background::BackgroundEvent;
 use ratatui::text::Line;
 use serde::Deserialize;
 use std::collections::BTreeSet;
@@ -17,6 +18,10 @@ const LONG_TURN: std::time::Duration = std::time::Duration::from_secs(30);
 pub(super) struct StatusFacts {
     pub(super) node: String,
     pub(super) is_connected: bool,
+    /// Sent to a worker, and not yet taken back.
+    pub(super) is_on_worker: bool,
+    /// The turn lacked tools on arrival; the history will tell whether a worker is to run them.
+    pub(super) owes_tools: bool,
     pub(super) presence: Option<SessionPresence>,
     pub(super) cluster: Option<ClusterFacts>,
 }
@@ -53,6 +58,17 @@ pub(super) struct ClusterFacts {
 }
 
 impl StatusFacts {
+    pub(super) const fn follow_worker(&mut self, step: &BackgroundEvent) {
+        self.is_on_worker = match step {
+            BackgroundEvent::SessionTaken { .. } => false,
+            // these also come before a send and after a take
+            BackgroundEvent::PackStored { .. } | BackgroundEvent::Notified { .. } => {
+                self.is_on_worker
+            }
+            _ => true,
+        };
+    }
+
     /// False also while the models are not known.
     pub(super) fn lacks_model(&self, name: &str) -> bool {
         let models = self.cluster.as_ref().map(|it| &it.prompt_tokens_max);
@@ -119,7 +135,7 @@ impl Chat {
             .facts
             .presence
             .as_ref()
-            .filter(|it| it.lacks_tools() && !has_tools);
+            .filter(|it| it.lacks_tools() && !has_tools && !self.facts.is_on_worker);
         let awaited = self
             .facts
             .cluster
@@ -153,23 +169,27 @@ impl Chat {
                 format!("{} s · {doing}{stop}", since.elapsed().as_secs())
             }
             _ if awaited > 0 => format!("{awaited} to approve · /list approvals"),
+            _ if self.facts.is_on_worker && self.facts.drives() => {
+                "the files are on a worker · /take session".to_owned()
+            }
             _ => "/help".to_owned(),
         }
     }
 
     fn fact(&self, item: StatusItem) -> Option<String> {
         let (presence, cluster) = (self.facts.presence.as_ref(), self.facts.cluster.as_ref());
+        let model = self.model().or(cluster.map(|it| it.model.clone()));
         Some(match item {
             StatusItem::People => presence?.others(),
             StatusItem::Title => presence?.title.clone(),
-            StatusItem::Model => self.model().or(cluster.map(|it| it.model.clone()))?,
+            StatusItem::Model if model.as_deref() == Some("offline") => {
+                "offline (no model)".to_owned()
+            }
+            StatusItem::Model => model?,
             StatusItem::Budget => format!("{} left", cluster?.budget_left.as_ref()?),
             StatusItem::Context if self.conversation.prompt_tokens == 0 => return None,
             StatusItem::Context => {
-                let (used, model) = (
-                    self.conversation.prompt_tokens,
-                    self.fact(StatusItem::Model),
-                );
+                let used = self.conversation.prompt_tokens;
                 let window = cluster
                     .zip(model)
                     .and_then(|(it, model)| it.prompt_tokens_max.get(&model));

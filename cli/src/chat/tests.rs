@@ -188,7 +188,42 @@ fn tools_are_taken_on_arrival_and_not_from_a_machine_that_reconnects() {
             chat.says(1, json!({"type": "presence", "title": "", "project": "shop", "driver": "ana", "you": "ana",
                 "running_turn": 1, "clients": [{"user": "ana", "role": "drive", "has_tools": has_tools}]}));
         }
+        chat.says(1, json!({"type": "caught_up"}));
         assert_eq!(chat.wishes().contains("Resume"), !has_tools_at_first);
+    }
+}
+
+#[test]
+fn the_tools_of_a_worker_that_starts_are_left_to_it() {
+    let mut chat = Chat::default();
+    chat.switch_to(Some("s".into()), TAIL_EVENTS);
+    chat.says(
+        1,
+        json!({"type": "presence", "title": "", "project": "shop", "driver": "ana", "you": "ana",
+        "running_turn": 1, "clients": []}),
+    );
+    let event = json!({"type": "background", "step": "sources_synced", "workspace_id": "w"});
+    chat.says(1, json!({"type": "event", "seq": 1, "event": event}));
+    chat.says(1, json!({"type": "caught_up"}));
+    assert!(!chat.wishes().contains("Resume"));
+}
+
+#[test]
+fn the_status_line_names_files_on_a_worker_until_they_are_taken() {
+    let mut chat = Chat::new(ChatSettings::default(), Some("offline".into()));
+    chat.switch_to(Some("s".into()), TAIL_EVENTS);
+    chat.says(1, json!({"type": "caught_up"}));
+    for (seq, step, expected) in [
+        (1, "recalled", "/take session"),
+        (2, "session_taken", "/help"),
+    ] {
+        let event = json!({"type": "background", "step": step, "tree": "t"});
+        chat.says(1, json!({"type": "event", "seq": seq, "event": event}));
+        let line = chat.status_line(80).to_string();
+        assert!(
+            line.contains(expected) && line.contains("no model"),
+            "{line}"
+        );
     }
 }
 
