@@ -11,11 +11,12 @@ use aiex_security::{Permit, SessionRead};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tokio::sync::Semaphore;
+use tokio::sync::{Mutex, Semaphore};
 
 const MAPS_KEPT_MAX: u64 = 16;
 /// Maps and searches at once; each may hold a whole project's index.
 const ANALYSES_MAX: usize = 4;
+const QUEUES_MAX: u64 = 1_024;
 const HITS_MAX: usize = 12;
 const HIT_LINES_MAX: u32 = 40;
 const FINDINGS_MAX: usize = 100;
@@ -23,6 +24,8 @@ const FINDINGS_MAX: usize = 100;
 /// Maps by workspace, whose id names its contents. Findings take seconds in a large project.
 pub(crate) struct CodeMaps {
     kept: moka::sync::Cache<String, v1::ShowCodeReply>,
+    /// By workspace, so that those who wait for one map or index do not use up `analyses`.
+    queues: moka::sync::Cache<String, Arc<Mutex<()>>>,
     analyses: Arc<Semaphore>,
 }
 
@@ -30,8 +33,20 @@ impl Default for CodeMaps {
     fn default() -> Self {
         Self {
             kept: moka::sync::Cache::new(MAPS_KEPT_MAX),
+            queues: moka::sync::Cache::new(QUEUES_MAX),
             analyses: Arc::new(Semaphore::new(ANALYSES_MAX)),
         }
+    }
+}
+
+impl CodeMaps {
+    /// Waits for the right to analyse a workspace, which ends when it is dropped.
+    async fn enter(&self, workspace: &str) -> impl Send + use<> {
+        let queue = self.queues.get_with_by_ref(workspace, Arc::default);
+        (
+            queue.lock_owned().await,
+            Arc::clone(&self.analyses).acquire_owned().await,
+        )
     }
 }
 
@@ -62,7 +77,7 @@ pub(super) async fn show(
         return Ok(map);
     }
     let workspaces = Arc::clone(&services.workspaces);
-    let place = Arc::clone(&maps.analyses).acquire_owned().await;
+    let place = maps.enter(&workspace).await;
     let maps = maps.kept.clone();
     let (runtime, span) = (tokio::runtime::Handle::current(), tracing::Span::current());
     let work = move || {
@@ -141,5 +156,20 @@ fn search(index: &ProjectIndex, query: &str) -> v1::ShowCodeReply {
     v1::ShowCodeReply {
         hits: hits.collect(),
         ..Default::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt as _;
+
+    #[test]
+    fn people_who_wait_for_one_map_do_not_hold_up_another() {
+        let maps = CodeMaps::default();
+        let mut waiting = Vec::from_iter((0..20).map(|_| Box::pin(maps.enter("large"))));
+        let entered = Vec::from_iter(waiting.iter_mut().filter_map(|it| it.now_or_never()));
+        assert_eq!(entered.len(), 1);
+        assert!(maps.enter("small").now_or_never().is_some());
     }
 }
