@@ -105,10 +105,18 @@ impl Launcher for ChildWorkers {
         _: &PoolConfig,
         launch: WorkerLaunch,
     ) -> Result<(), String> {
-        let mut children = self.children.lock().await;
-        let slot = (0..SLOTS_MAX)
-            .find(|slot| is_free(&self.directory, *slot, &children))
-            .ok_or("all directories for workers are in use")?;
+        let children = Arc::clone(&self.children).lock_owned().await;
+        let top = self.directory.clone();
+        let find = move || {
+            (
+                (0..SLOTS_MAX).find(|it| is_free(&top, *it, &children)),
+                children,
+            )
+        };
+        let (slot, mut children) = tokio::task::spawn_blocking(find)
+            .await
+            .map_err(|it| it.to_string())?;
+        let slot = slot.ok_or("all directories for workers are in use")?;
         let child = self.spawn(slot, launch).await.map_err(|error| {
             format!(
                 "cannot start {} in {}: {error}",
