@@ -34,7 +34,7 @@ fn an_explanation_that_makes_something_up_is_written_again() -> Result<()> {
 fn what_a_model_insists_on_is_marked() -> Result<()> {
     let world = World::scripted_shop(Script::of_steps([Step::text(MADE_UP), Step::text(MADE_UP)]))?;
     let ran = world.run(&EXPLAIN)?;
-    let marked = "not found in the project: `Shop.Price.refund/3`, `lib/shop/nowhere.ex:99`";
+    let marked = "not found in the project: `Shop.Price.refund/3`, `lib/shop/nowhere.ex:99` (excluded and hidden files were not searched)";
     ensure!(
         ran.expect(0)?.trim_end().ends_with(marked),
         "{}",

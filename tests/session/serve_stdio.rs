@@ -136,6 +136,25 @@ fn requests_run_at_once_and_end_after_stdin() -> Result<()> {
 }
 
 #[test]
+fn a_hint_names_the_session_of_the_request() -> Result<()> {
+    let world = World::shop()?;
+    let mut served = Served::start(&world)?;
+    served.say(1, "ask", &json!({"text": "Shop"}))?;
+    let first = served.last(1)?;
+    let id = first["result"]["session_id"]
+        .as_str()
+        .context("no session")?;
+    world.run(&["archive", "session", id])?.expect(0)?;
+    served.say(2, "ask", &json!({"text": "Shop", "session": id}))?;
+    let refused = served.last(2)?;
+    ensure!(
+        refused["error"]["hint"].to_string().contains(id),
+        "{refused}"
+    );
+    Ok(())
+}
+
+#[test]
 fn a_change_waits_for_the_answer_of_the_client() -> Result<()> {
     let world = World::shop()?;
     let before = world.files()?;

@@ -113,8 +113,10 @@ impl Server {
 
     fn start(&self, id: Value, call: &MethodCall) -> Result<(), Error> {
         let cli = methods::parse(call)?;
+        let run =
+            |it: &Invocation| (it.dispatch)(it, cli.command).map_err(|error| it.with_cause(error));
         self.requests
-            .start(id, cli, self.hello.manner(), self.write.clone())
+            .start_with(id, cli.global, self.hello.manner(), self.write.clone(), run)
     }
 }
 

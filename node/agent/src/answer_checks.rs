@@ -122,7 +122,7 @@ impl Objection {
         match self {
             Self::OnlyThought | Self::Empty | Self::NothingCreated => None,
             Self::Unfounded(names) => Some(format!(
-                "\nNamed above, but not found in the project: {}",
+                "\nNamed above, but not found in the project: {} (excluded and hidden files were not searched)",
                 listed(names)
             )),
             Self::Unwritten(reasons) => Some(format!("\nNot written: {}", reasons.join("; "))),

@@ -74,7 +74,12 @@ pub fn tools() -> Vec<OfferedTool> {
 
 /// True for the name of a tool that only other agents have.
 pub fn is_tool(name: &str) -> bool {
-    name == CREATE_TESTS || tools().iter().any(|tool| tool.name == name)
+    names().any(|it| it == name)
+}
+
+/// The names of the tools that only other agents have.
+pub fn names() -> impl Iterator<Item = &'static str> {
+    tools().into_iter().map(|it| it.name).chain([CREATE_TESTS])
 }
 
 /// Reads an argument that must be a text.

@@ -153,6 +153,8 @@ fn write(
         originals.push(json!({ "path": it.path, "content": &*source }));
         let files = json!([{ "path": proposal.path, "content": content }, { "path": it.path, "content": after }]);
         call = (EditFiles::NAME, json!({ "files": files, "put_back": true }));
+    } else if output.doctests {
+        summary.push_str("\nNo new doctests: they need a public function without examples, and a short call with arguments from your code.\n");
     }
     if output.dry_run {
         let path = &proposal.path;

@@ -146,7 +146,7 @@ async fn a_model_that_made_something_up_is_told_and_asked_again() {
 async fn what_is_still_made_up_is_marked_for_the_person() {
     let world = answered(explain(), MADE_UP, MADE_UP).await;
     assert_eq!(world.model.asked().len(), 2, "it is asked again once");
-    let marked = "not found in the project: `Shop.Price.refund/3`, `lib/shop/nowhere.ex:99`";
+    let marked = "not found in the project: `Shop.Price.refund/3`, `lib/shop/nowhere.ex:99` (excluded and hidden files were not searched)";
     let answers = answers(&world).await;
     assert!(answers[1].ends_with(marked), "{answers:?}");
 }

@@ -219,7 +219,9 @@ fn checked(source: &str) -> Result<TeamPolicy, Refusal> {
         Some(name) => {
             let known = aiex_agent::tool_specs()
                 .iter()
-                .map(|it| it.name.to_owned())
+                .map(|it| it.name)
+                .chain(code_tools::names())
+                .map(str::to_owned)
                 .collect();
             let hint = crate::unknown_names::nearest(name, &known)
                 .map(|near| format!("; did you mean {near:?}?"))
@@ -293,5 +295,8 @@ mod tests {
         let policy = "rule = [{name = 'a', effect = 'deny', action = 'tool', on = ['run_comand']}]";
         let refusal = tonic::Status::from(super::checked(policy).unwrap_err());
         assert!(refusal.message().contains("\"run_command\""), "{refusal}");
+        let policy = policy.replace("run_comand", "list_finding");
+        let refusal = tonic::Status::from(super::checked(&policy).unwrap_err());
+        assert!(refusal.message().contains("list_findings"), "{refusal}");
     }
 }
