@@ -211,7 +211,7 @@ impl Inventory {
     pub(super) fn is_kept_in(&self, later: &Self) -> Result<()> {
         for (look, document) in &self.documents {
             let found = later.documents.get(look).unwrap_or(&Value::Null);
-            if let Some(place) = missing(document, found) {
+            if let Some(place) = missing(&with_own_times(document), &with_own_times(found)) {
                 anyhow::bail!("{look}: {place} was {document:#}\nand is {found:#}");
             }
         }
@@ -224,6 +224,23 @@ impl Inventory {
         }
         Ok(())
     }
+}
+
+/// Before 0.4.0 a new fork was listed with its parent's time, which it keeps until its summary is made anew.
+fn with_own_times(document: &Value) -> Value {
+    let mut document = document.clone();
+    if let Some(sessions) = document.get_mut("sessions").and_then(Value::as_array_mut) {
+        for it in sessions
+            .iter_mut()
+            .filter(|it| it["parent_session_id"] != "")
+        {
+            if it["updated_unix_ms"].as_i64() < it["created_unix_ms"].as_i64() {
+                it["updated_unix_ms"] = it["created_unix_ms"].clone();
+            }
+        }
+        sessions.sort_by_key(|it| std::cmp::Reverse(it["updated_unix_ms"].as_i64()));
+    }
+    document
 }
 
 /// Takes figures of the moment out of the budgets.
