@@ -263,6 +263,22 @@ fn shortened(mut facts: Vec<Fact>, what: &str) -> Vec<Fact> {
 }
 
 /// First line of a chunk, attributes above it included.
+/// A function's specs, each at its own line.
+fn specs(chunk: &Chunk, path: &str, text: &str) -> Vec<Fact> {
+    let mut lines = chunk.spans.iter().flat_map(|span| {
+        let code = text.get(span.start_byte as usize..span.end_byte as usize);
+        let lines = code.unwrap_or_default().lines().zip(span.start_line..);
+        lines
+            .filter(|it| it.0.trim_start().starts_with("@spec"))
+            .map(|it| it.1)
+    });
+    let located = chunk.specs.iter().map(|spec| {
+        let line = lines.next().unwrap_or_else(|| first_line_of(chunk));
+        fact(format!("`@spec {}`", module_role::one(spec)), path, line)
+    });
+    located.collect()
+}
+
 fn first_line_of(chunk: &Chunk) -> u32 {
     chunk.spans.first().map_or(1, |span| span.start_line)
 }

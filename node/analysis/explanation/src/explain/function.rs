@@ -127,12 +127,11 @@ fn purpose(reader: &Reader<'_>, chunk: &Chunk, path: &str) -> Vec<Fact> {
             line,
         ));
     }
-    out.extend(
-        chunk
-            .specs
-            .iter()
-            .map(|spec| fact(format!("`@spec {}`", one(spec)), path, line)),
-    );
+    out.extend(super::specs(
+        chunk,
+        path,
+        &reader.sources.text(path).unwrap_or_default(),
+    ));
     for edge in reader
         .graph
         .callees(&chunk.id)

@@ -257,13 +257,8 @@ fn interface_entry(reader: &Reader<'_>, chunk: &Chunk, file: &FileAnalysis, text
         .first()
         .map_or_else(|| first_line_of(chunk), |c| c.line);
     let mut out = fact(format!("`{keyword}{head}`: {about}"), &file.path, line);
-    for spec in chunk.specs.iter().take(3) {
-        out.details.push(fact(
-            format!("`@spec {}`", one(spec)),
-            &file.path,
-            first_line_of(chunk),
-        ));
-    }
+    out.details
+        .extend(super::specs(chunk, &file.path, text).into_iter().take(3));
     let calls = reader.graph.callers_of_chunk(&chunk.id);
     let outside: Vec<_> = calls
         .into_iter()

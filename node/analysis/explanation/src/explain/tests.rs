@@ -135,7 +135,7 @@ fn a_module_is_explained_from_its_code() {
             "Keeps what a customer wants to buy. (lib/basket.ex:2)",
             "It uses `GenServer` (GenServer). (lib/basket.ex:10)",
             "- `start_link(opts \\\\ [])`: Starts one. (lib/basket.ex:17)",
-            "`@spec start_link(keyword()) :: GenServer.on_start()`",
+            "`@spec start_link(keyword()) :: GenServer.on_start()` (lib/basket.ex:16)",
             "- `total([])`: Sums up. (lib/basket.ex:25)",
             "called 3 times from other modules, 1 of them in tests (lib/web.ex:2)",
             "Callbacks and functions with `@doc false`: `init/1`, `handle_call/3`",
