@@ -146,8 +146,8 @@ pub(crate) fn read(line: &str) -> Result<SlashCommand, Error> {
         ["remember", ..] => return remember(line),
         ["diff", ..] => return review(&texts[1..], &["--no-tests", "--no-model"]),
         ["review"] => return review(&[], &[]),
-        ["review", scope] if !["changes", "tests"].contains(&scope) && !scope.starts_with('-') => {
-            return review(&[scope], &[]);
+        ["review", scope, ..] if !["changes", "tests"].contains(&scope) => {
+            return review(&texts[1..], &[]);
         }
         _ => {}
     }
@@ -312,6 +312,19 @@ mod tests {
                 personal,
                 "{line}"
             );
+        }
+    }
+
+    #[test]
+    fn a_review_takes_the_options_that_its_hints_name() {
+        for (short, long) in [
+            ("--turn", "--turn"),
+            ("turn 2", "--turn 2"),
+            ("--whole-session --no-model", "--whole-session --no-model"),
+        ] {
+            let [short, long] = [format!("review {short}"), format!("review changes {long}")]
+                .map(|it| format!("{:?}", read(&it).unwrap()));
+            assert_eq!(short, long);
         }
     }
 

@@ -3,11 +3,14 @@
 use super::report::ChangesReport;
 use super::{ReviewChanges, Reviewed};
 use crate::args::{Ask, ChangeOptions, Global};
+use crate::cost;
 use crate::error::Error;
 use crate::invocation::Invocation;
 use crate::output::served_reply::WriteLine;
 use crate::served_commands::{Manner, Requests};
+use aiex_contract::Usage;
 use aiex_proto::v1::ListModelsRequest;
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -89,10 +92,10 @@ fn answer(
     if named.unwrap_or(default) == "offline" {
         return Ok(Err("none is configured".to_owned()));
     }
+    let text = request(args, reviewed, report, &evidence(invocation, report)?);
     invocation
         .output
         .progress("a model is reviewing the changes");
-    let text = request(args, reviewed, report, &evidence(invocation, report)?);
     let state = invocation.workplace()?.state;
     let last_session = state.last_session();
     let ask = Ask {
@@ -128,6 +131,14 @@ fn answer(
     // `--continue` and `undo` go on meaning the session that was reviewed
     state.replace_session(last_session.as_deref())?;
     let last = last?;
+    if let Ok(usage) = Usage::deserialize(&last["result"]["usage_with_subtasks"])
+        && usage != Usage::default()
+    {
+        invocation.output.note(&cost::line(
+            &usage,
+            last["result"]["micro_dollars"].as_u64(),
+        ));
+    }
     let text = last["result"]["text"]
         .as_str()
         .filter(|it| !it.trim().is_empty());
