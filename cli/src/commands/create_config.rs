@@ -91,6 +91,8 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
     };
     if choose(invocation, &mut found, &file)? {
         invocation.output.note(&write(invocation, &found, &file)?);
+        // the chat's status line asks the node as it is
+        invocation.renew(&LocalNode::new(environment))?;
     } else {
         create_private_dir(&environment.state_dir)?;
         replace_file(&declined, b"")?;

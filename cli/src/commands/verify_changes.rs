@@ -194,10 +194,11 @@ impl VerifiedChanges {
                 "the working tree has no changes {scope}, so nothing was verified; see --since and --all"
             );
         };
-        let heading = theme.strong(&format!(
-            "changes {scope}: {count} file{}",
-            if count == 1 { "" } else { "s" }
-        ));
+        let heading = theme.strong(&match count {
+            0 => "the whole project".to_owned(),
+            1 => format!("changes {scope}: 1 file"),
+            _ => format!("changes {scope}: {count} files"),
+        });
         if !given.applies() {
             return format!(
                 "{heading}\n  none of them is compiled or known to be read by a test, so nothing was verified"

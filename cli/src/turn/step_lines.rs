@@ -18,6 +18,9 @@ const FAILURE_LINES_SHOWN: usize = 12;
 pub(crate) fn activity(event: &Event) -> Option<String> {
     match event {
         Event::TurnStarted { .. } => Some("preparing".to_owned()),
+        Event::ModelCallIntended { model, .. } if model == "offline" => {
+            Some("analysing the code".to_owned())
+        }
         Event::ModelCallIntended { model, .. } => Some(format!("{} is working", printable(model))),
         Event::ToolCallIntended {
             name, arguments, ..
