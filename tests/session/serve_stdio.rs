@@ -140,8 +140,9 @@ fn a_hint_names_the_session_of_the_request() -> Result<()> {
     let world = World::shop()?;
     let mut served = Served::start(&world)?;
     served.say(1, "ask", &json!({"text": "Shop"}))?;
-    let first = served.last(1)?;
-    let id = first["result"]["session_id"]
+    let first = served.until(|it| it["event"]["type"] == "session")?;
+    served.last(1)?;
+    let id = first["event"]["session_id"]
         .as_str()
         .context("no session")?;
     world.run(&["archive", "session", id])?.expect(0)?;
