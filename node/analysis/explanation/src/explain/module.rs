@@ -3,7 +3,7 @@
 use super::callers_and_effects::{callees, callers, effects, plural};
 use super::generated;
 use super::incoming_references::{application, requests, supervisors};
-use super::module_role::{self, one};
+use super::module_role;
 use super::processes_routes_and_types::{process, routes, schema, supervision, types};
 use super::reaching_tests::module_tests;
 use super::{Fact, Reader, Section, fact, first_line, first_line_of, first_paragraph, shortened};
