@@ -217,7 +217,7 @@ impl Client {
                 Err(reason) => reasons.push(format!("{address}: {reason}")),
             }
         }
-        Err(none_reachable(&reasons))
+        Err(none_reachable(&reasons, link.generation > 0))
     }
 
     /// The live channel if there is one, and the token is in time.

@@ -18,9 +18,10 @@ const NEXT_DIAL_AFTER: Duration = Duration::from_millis(300);
 const PROXY_REFUSED: &str = "proxy authorization required";
 
 /// The error when no address could be dialled, with the reason for each.
-pub(crate) fn none_reachable(reasons: &[String]) -> Error {
+pub(crate) fn none_reachable(reasons: &[String], was_connected: bool) -> Error {
     let mut error = Error::unreachable(format!("no node is reachable ({})", reasons.join("; ")));
-    if reasons.iter().all(|it| it.contains(PROXY_REFUSED)) {
+    // a client that was connected may have bypassed the proxy, and must outlast a node's restart
+    if !was_connected && reasons.iter().all(|it| it.contains(PROXY_REFUSED)) {
         // repeating a wrong password may lock the account
         error.retryable = false;
         "check the user and password in HTTPS_PROXY, or add the cluster to NO_PROXY"

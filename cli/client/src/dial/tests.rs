@@ -72,9 +72,11 @@ async fn a_call_goes_through_the_proxy_and_directly_when_that_refuses() {
         cause.contains("proxy authorization required; directly: ") && !cause.contains("ana"),
         "{cause}"
     );
-    let refused = none_reachable(&[cause]);
+    let causes = [cause];
+    assert!(none_reachable(&causes, true).retryable);
+    let refused = none_reachable(&causes, false);
     assert!(!refused.retryable && refused.hint.contains("HTTPS_PROXY"));
-    assert!(none_reachable(&[call(&node, NOWHERE, 502).await.unwrap_err()]).retryable);
+    assert!(none_reachable(&[call(&node, NOWHERE, 502).await.unwrap_err()], false).retryable);
 }
 
 #[test]
