@@ -262,7 +262,6 @@ fn shortened(mut facts: Vec<Fact>, what: &str) -> Vec<Fact> {
     facts
 }
 
-/// First line of a chunk, attributes above it included.
 /// A function's specs, each at its own line.
 fn specs(chunk: &Chunk, path: &str, text: &str) -> Vec<Fact> {
     let mut lines = chunk.spans.iter().flat_map(|span| {
@@ -279,6 +278,7 @@ fn specs(chunk: &Chunk, path: &str, text: &str) -> Vec<Fact> {
     located.collect()
 }
 
+/// First line of a chunk, attributes above it included.
 fn first_line_of(chunk: &Chunk) -> u32 {
     chunk.spans.first().map_or(1, |span| span.start_line)
 }
