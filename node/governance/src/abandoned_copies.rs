@@ -36,8 +36,7 @@ async fn erase_abandoned(services: &NodeParts) -> Result<(), Refusal> {
         }
         // An older node shows it, so somebody may have worked in it.
         if journal.head(session).await? > 0
-            && let summary = journal.summary(session).await?
-            && summary.updated_unix_ms <= since.max(summary.created_unix_ms)
+            && journal.summary(session).await?.updated_unix_ms <= since
         {
             let mut record = AuditRecord {
                 session: session.to_string(),
