@@ -20,6 +20,8 @@ DENY := PATH="$(AIEX_CACHE)/deny/bin:$$PATH" AIEX_ADVISORIES="$(AIEX_CACHE)/advi
 VERSION := $(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)
 DIST := $(CARGO_TARGET_DIR)/dist/$(VERSION)
 SHIPPED := $(CARGO_TARGET_DIR)/shipped
+# It runs the libraries for verdicts, indexing and search in its own process, so it needs their profile, too.
+BUILD_BENCH := cargo build --profile shipped --locked -p aiex-bench
 # Where `make install` puts what `make build` makes. PROGRAMS=aiex leaves out the node, and with it RocksDB.
 PREFIX ?= $(HOME)/.local
 PROGRAMS ?= aiex aiex-node
@@ -75,7 +77,7 @@ check: ## all formatters, linters and type checkers; changes no file
 	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
 	$(KUBE) ruff check --no-cache --select E4,E7,E9,F . $$(git grep -l '^#!.*python')
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
-		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary
+		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary tests/bench/evaluate
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
 	mix format --check-formatted packaging/*.exs cli/tools/src/executor/commands/*.exs tests/bench/src/radar/*.exs tests/bench/src/verdict/*.exs cli/verification/src/project_vm/*.exs 'tests/session/{database,migrations}_project/**/*.{ex,exs}' \
@@ -117,22 +119,22 @@ demo: ## the main job on a real Elixir project, start to finish
 
 bench: shipped ## measure and print
 	@tests/setup bench
-	cargo build --release --locked -p aiex-bench
-	RUST_BACKTRACE=0 $(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(SHIPPED) --peers $(AIEX_CACHE)/peers --corpus $(AIEX_CORPUS)
+	$(BUILD_BENCH)
+	RUST_BACKTRACE=0 $(SHIPPED)/aiex-bench --binaries $(SHIPPED) --peers $(AIEX_CACHE)/peers --corpus $(AIEX_CORPUS)
 
 bench-elixir: ## how well the Elixir project at PROJECT=DIR is understood, changed and tested
 	@[ -n "$(PROJECT)" ] || { echo "say which: make bench-elixir PROJECT=DIR (a Git checkout whose tests pass)" >&2; exit 2; }
 	@tests/setup plots
 	@$(MAKE) --no-print-directory shipped
-	cargo build --release --locked -p aiex-bench
-	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(SHIPPED) --corpus $(AIEX_CORPUS) \
+	$(BUILD_BENCH)
+	$(SHIPPED)/aiex-bench --binaries $(SHIPPED) --corpus $(AIEX_CORPUS) \
 		--project "$(PROJECT)" --refactorings $(REFACTORINGS) --only chunks --only retrieval --only facts --only refactorings --only tests --only verdict --only xref
 
 bench-release: shipped ## today's programs against the last release, in turns; fails when one is a quarter worse
 	@tests/setup plots
 	@tests/last_release --profile shipped
-	cargo build --release --locked -p aiex-bench
-	$(CARGO_TARGET_DIR)/release/aiex-bench --binaries $(SHIPPED) --corpus $(AIEX_CORPUS) \
+	$(BUILD_BENCH)
+	$(SHIPPED)/aiex-bench --binaries $(SHIPPED) --corpus $(AIEX_CORPUS) \
 		--earlier $(AIEX_CACHE)/earlier/shipped --only release --rounds 5 --strict
 
 kubernetes: ## a Kubernetes on this machine, three pods and the main job
