@@ -238,7 +238,10 @@ fn with_own_times(document: &Value) -> Value {
                 it["updated_unix_ms"] = it["created_unix_ms"].clone();
             }
         }
-        sessions.sort_by_key(|it| std::cmp::Reverse(it["updated_unix_ms"].as_i64()));
+        // only forks may change their place
+        sessions.sort_by_key(|it| {
+            (it["parent_session_id"] != "").then(|| it["session_id"].to_string())
+        });
     }
     document
 }
