@@ -388,7 +388,8 @@ impl<Tools> PreparedTurn<'_, Tools> {
                 &SessionChange::OfferTools { tools },
             )
             .await
-            && has_tools
+            // a node that refuses the withdrawal has no such tools, or refuses the turn, too
+            && (has_tools || error.exit() == Exit::Unreachable)
         {
             self.invocation.output.warn(&printable(&format!(
                 "the tools of MCP servers are unavailable: {error}; {}",
