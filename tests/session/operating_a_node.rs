@@ -1,7 +1,7 @@
 //! What an operator relies on: probes, metrics, an orderly stop, the configuration as it is in force, the log.
 
 use crate::session::harness::{World, mistyped};
-use aiex_scripted_provider::{Script, Step};
+use aiex_scripted_provider::{Fault, Script, Step};
 use aiex_tests::{http_get, node_command, run_to_end, wait_until};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
@@ -172,5 +172,25 @@ fn the_log_names_sessions_and_no_secret() -> Result<()> {
         !log.contains("treasure"),
         "what was asked stands in the log:\n{log}"
     );
+    Ok(())
+}
+
+#[test]
+fn each_attempt_at_a_model_is_logged_with_its_number_and_user() -> Result<()> {
+    let retried = Step::text("Hello.").fault(Fault::status(503));
+    let mut world = World::scripted_shop(Script::of_steps([retried]))?;
+    for model in ["scripted", "offline"] {
+        world
+            .run(&["ask", "--model", model, "Shop.Price"])?
+            .expect(0)?;
+    }
+    world.node.stop()?;
+    let log = world.node.log()?;
+    let lines = log.lines().flat_map(serde_json::from_str::<Value>);
+    let calls = Vec::from_iter(lines.filter(|it| it["message"] == "model call"));
+    let attempts = Vec::from_iter(calls.iter().filter_map(|it| it["attempt"].as_u64()));
+    ensure!(attempts.starts_with(&[1, 2, 1]), "{calls:?}");
+    let has_user = |call: &Value| call["user"].as_str().is_some_and(|it| !it.is_empty());
+    ensure!(calls.iter().all(has_user), "{calls:?}");
     Ok(())
 }

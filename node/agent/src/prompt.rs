@@ -433,7 +433,11 @@ fn for_offline(dependencies: &Dependencies, call: PromptInput) -> PreparedCall {
         call_id: call.call_id,
         task: call.task,
         workspace_id: call.workspace_id,
-        payer: Payer::default(),
+        payer: Payer {
+            user: call.payer,
+            project: call.project,
+            token_id: None,
+        },
         prompt_tokens: 0,
     };
     PreparedCall {

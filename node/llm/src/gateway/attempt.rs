@@ -99,6 +99,8 @@ async fn try_targets<Q: Redactable>(
         .saturating_add(inner.config.timeouts.total_ms);
     let mut candidates: Vec<Candidate> = targets.into_iter().map(Candidate::new).collect();
     let (mut attempts, mut amended, mut last) = (0, 0, None);
+    // unlike `attempts`, it also counts those that use up no retry
+    let mut number = 0;
     lock(&inner.retries).deposit();
     key_files::reload_when_due(inner).await;
     loop {
@@ -117,12 +119,12 @@ async fn try_targets<Q: Redactable>(
             }
             ::metrics::counter!(metrics::RETRIES_TOTAL).increment(1);
         }
-        attempts += 1;
+        (attempts, number) = (attempts + 1, number + 1);
         let candidate = &mut candidates[index];
         let target = &candidate.target;
         let meter = meters.of(target);
-        let attempt = attempt(inner, meter, (target, ticket), question, deadline_ms);
-        let error = match attempt.await {
+        let chosen = (target, ticket, number);
+        let error = match attempt(inner, meter, chosen, question, deadline_ms).await {
             Ok(steps) => return Ok((Arc::clone(target), steps)),
             Err(error) => error,
         };
@@ -223,7 +225,7 @@ fn no_target() -> Error {
 async fn attempt<Q: Redactable>(
     inner: &Arc<GatewayState>,
     meter: &dyn Meter,
-    (target, ticket): (&Arc<Target>, Ticket),
+    (target, ticket, number): (&Arc<Target>, Ticket, u32),
     question: &Q,
     deadline_ms: u64,
 ) -> Result<Steps<Q>, Error> {
@@ -234,7 +236,7 @@ async fn attempt<Q: Redactable>(
         intent.route_window_tokens = route.window_tokens;
         intent.route_output_tokens = route.output_tokens;
     }
-    let account = Account::open(meter, intent, &target.token_scale).await?;
+    let account = Account::open(meter, intent, number, &target.token_scale).await?;
     let limited = account
         .output_limit()
         .and_then(|tokens| redacted.call.with_output_limit(tokens));

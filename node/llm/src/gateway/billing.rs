@@ -14,6 +14,8 @@ const BYTES_PER_TOKEN: u64 = 4;
 pub(super) struct Account {
     reservation: Option<Box<dyn Reservation>>,
     intent: Intent,
+    /// Of this attempt within its call, from 1.
+    number: u32,
     /// By size alone; the intent has what experience makes of it.
     guessed_input: u64,
     scale: Arc<TokenScale>,
@@ -26,6 +28,7 @@ impl Account {
     pub(super) async fn open(
         meter: &dyn Meter,
         mut intent: Intent,
+        number: u32,
         scale: &Arc<TokenScale>,
     ) -> Result<Self, Error> {
         let guessed_input = intent.input_tokens;
@@ -34,6 +37,7 @@ impl Account {
         Ok(Self {
             reservation: Some(reservation),
             intent,
+            number,
             guessed_input,
             scale: Arc::clone(scale),
             said_bytes: 0,
@@ -102,6 +106,7 @@ impl Account {
                 user = self.intent.payer.user,
                 model = self.intent.model,
                 provider = self.intent.target,
+                attempt = self.number,
                 outcome = outcome.code(),
                 input_tokens = usage.input,
                 cached_tokens = usage.cache_read,
