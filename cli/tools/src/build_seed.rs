@@ -3,6 +3,7 @@
 //! `mix deps.get` invalidates only the builds that Mix knows of, so a record beside ours says what each dependency was
 //! built from. Project code can write in both builds: no link in them is followed.
 
+mod erlang_manifest;
 mod plan;
 
 use std::{
@@ -31,6 +32,8 @@ const VERSION_FILES: [&str; 4] = [".hex", ".git/HEAD", "mix.exs", "rebar.config"
 /// One build and where it comes from.
 pub(crate) struct BuildSeed {
     pub(crate) build: PathBuf,
+    /// Where Mix runs.
+    pub(crate) project: PathBuf,
     /// The build to start from.
     pub(crate) seed: Option<PathBuf>,
     pub(crate) dependencies: Option<PathBuf>,
@@ -136,7 +139,12 @@ impl BuildSeed {
         };
         for name in taken {
             let from = WorkspacePath::root().child("lib").child(name);
-            match copy_tree(&seed, &from, &staging.path().join(name), &relink, &mut 0) {
+            let copy = staging.path().join(name);
+            let ebin = resolved(&self.build.join(from.as_str()).join("ebin"));
+            let copied = copy_tree(&seed, &from, &copy, &relink, &mut 0).and_then(|()| {
+                erlang_manifest::relocate(&copy, &ebin, &self.project).map_err(failed)
+            });
+            match copied {
                 Ok(()) => renameat(&staged, name, &lib, name).map_err(|it| failed(it.into()))?,
                 // the developer's Mix is at work there; ours compiles it
                 Err(error) => {

@@ -226,3 +226,22 @@ fn a_shim_is_asked_where_elixir_is() {
     let cause = &verdict.obstacle().unwrap().cause;
     assert!(cause.contains("No version is set for elixir"), "{cause}");
 }
+
+#[test]
+fn erlang_modules_stay_in_the_developers_build_on_every_elixir() {
+    let project = Project::new();
+    for name in ["kept", "gone"] {
+        project.put(&format!("src/{name}.erl"), &format!("-module({name}).\n"));
+    }
+    by_hand(&project, "env", &["MIX_ENV=test", "mix", "compile"]);
+    fs::remove_file(project.path("src/gone.erl")).unwrap();
+    let body = "assert Demo.hello()\n    assert Code.ensure_loaded?(:kept)\n    refute Code.ensure_loaded?(:gone)";
+    project.put("test/demo_test.exs", &test_file("Demo", body));
+    let outcome = add(&project, "def two, do: 2");
+    assert!(!outcome.output.contains("not counted"), "{outcome:?}");
+    passed(outcome);
+    for name in ["kept", "gone"] {
+        let beam = format!("_build/test/lib/demo/ebin/{name}.beam");
+        assert!(project.path(&beam).exists(), "{beam}");
+    }
+}

@@ -48,6 +48,7 @@ impl Executor {
         create_private(&build)?;
         let seeded = BuildSeed {
             build,
+            project: root.location().join(self.owner(project).as_str()),
             seed,
             dependencies: self
                 .dependencies(project)
