@@ -194,3 +194,16 @@ fn each_attempt_at_a_model_is_logged_with_its_number_and_user() -> Result<()> {
     ensure!(calls.iter().all(has_user), "{calls:?}");
     Ok(())
 }
+
+#[test]
+fn a_users_budget_holds_for_a_provider_behind_the_route_offline() -> Result<()> {
+    let route = "[[llm.route]]\nmodel = \"offline\"\ntargets = [\"scripted/demo-model\"]";
+    let world = World::scripted_shop_with(Script::of_steps([Step::text("Hello.")]), route)?;
+    let run = |line: &str| world.run(&Vec::from_iter(line.split(' ')));
+    run("create budget requests 1 --per month --user admin")?.expect(0)?;
+    run("ask --model offline one")?.expect(0)?;
+    run("ask --model offline two")?.expect(4)?;
+    let calls = world.model.as_ref().context("no model")?.bill().len();
+    ensure!(calls == 1, "{calls} calls reached the provider");
+    Ok(())
+}

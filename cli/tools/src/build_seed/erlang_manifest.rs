@@ -66,6 +66,7 @@ fn beam_path(bytes: &[u8]) -> Option<(&Path, &[u8])> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proptest::prelude::*;
 
     /// `{1, [{path, []}]}`
     fn manifest(path: &str) -> Vec<u8> {
@@ -94,6 +95,16 @@ mod tests {
             for end in 0..old.len() - 2 {
                 assert_eq!(moved(&old[..end]), old[..end]);
             }
+        }
+    }
+
+    proptest! {
+        /// Project code can write any bytes there.
+        #[test]
+        fn a_path_is_moved_among_any_bytes(before: Vec<u8>, after: Vec<u8>, name in "[a-z_é]{1,40}") {
+            let bytes = |ebin: &str| [&before[..], &manifest(&format!("{ebin}/{name}.beam")), &after].concat();
+            let moved = relocated(&bytes("/p/_build/ebin"), Path::new("/ours/ebin"), Path::new("/p"));
+            prop_assert_eq!(moved, bytes("/ours/ebin"));
         }
     }
 }
