@@ -22,7 +22,7 @@ pub(crate) struct Args {
     /// Elixir source tree to analyse, index and search
     #[arg(long, value_name = "DIR", env = "AIEX_CORPUS")]
     pub(crate) corpus: Option<PathBuf>,
-    /// Folder of what `tests/installers/peers` installs: etcd, NATS, Portkey and LiteLLM, for the comparisons
+    /// Folder of what `tests/installers/peers` installs: etcd, Portkey and LiteLLM, for the comparisons
     #[arg(long, value_name = "DIR")]
     pub(crate) peers: Option<PathBuf>,
     /// Project for `--only chunks`, `retrieval` (a git repository), `tests`, `refactorings`, `verdict` and `facts` (Mix, with its dependencies in place); may be repeated
@@ -167,7 +167,7 @@ pub(crate) enum Measurement {
     Index,
     /// Searching an index
     Retrieval,
-    /// Three nodes beside three of etcd and of NATS
+    /// Three nodes beside three of etcd
     Cluster,
     /// Three times the saturating load, beside etcd
     Overload,

@@ -1,4 +1,4 @@
-//! Aiex beside etcd and NATS: three members each on this machine, the same payloads, every write synced.
+//! Aiex beside etcd: three members each on this machine, the same payloads, every write synced.
 //!
 //! One system runs at a time. What decides are ratios made inside a round, never times of different minutes.
 
@@ -11,7 +11,6 @@ mod heavy_pages;
 mod idle;
 mod leader_connections;
 pub(crate) mod members;
-mod nats;
 mod open_loop;
 pub(crate) mod overload;
 mod plot;

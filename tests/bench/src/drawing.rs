@@ -29,9 +29,9 @@ pub(crate) type Chart<'a, 'b> = ChartContext<
 >;
 
 /// Draws a PNG file: what is compared, a note, and panels side by side.
-pub(crate) fn sheet<const PANELS: usize>(
+pub(crate) fn sheet<const NAMES: usize, const PANELS: usize>(
     file: &Path,
-    names: [String; 3],
+    names: [String; NAMES],
     note: &str,
     draw: impl FnOnce([&Area<'_>; PANELS]) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
@@ -40,7 +40,7 @@ pub(crate) fn sheet<const PANELS: usize>(
     area.fill(&WHITE)?;
     let inner = area.margin(8, 8, 12, 12);
     let (legend, panels) = inner.split_vertically(34);
-    draw_legend(&legend, names, note)?;
+    draw_legend(&legend, &names, note)?;
     let panels = panels.split_evenly((1, PANELS));
     draw(std::array::from_fn(|at| &panels[at]))?;
     area.present()
@@ -59,28 +59,28 @@ pub(crate) fn text(size: u32) -> TextStyle<'static> {
     ("sans-serif", size).into_font().color(&INK)
 }
 
-fn draw_legend(area: &Area<'_>, names: [String; 3], note: &str) -> anyhow::Result<()> {
+fn draw_legend(area: &Area<'_>, names: &[String], note: &str) -> anyhow::Result<()> {
     const STEP: i32 = 110;
     for ((left, name), colour) in (0..).step_by(STEP as usize).zip(names).zip(COLOURS) {
         let square = [(left + 12, 8), (left + 28, 24)];
         area.draw(&Rectangle::new(square, colour.filled()))?;
-        area.draw(&Text::new(name, (left + 36, 8), text(17)))?;
+        area.draw(&Text::new(name.as_str(), (left + 36, 8), text(17)))?;
     }
     area.draw(&Text::new(note, (4 * STEP, 9), text(15)))?;
     Ok(())
 }
 
 /// A named group of bars for each column, with a bar for each of the legend's names that has a figure there.
-pub(crate) fn bars<const COLUMNS: usize>(
+pub(crate) fn bars<const NAMES: usize, const COLUMNS: usize>(
     area: &Area<'_>,
     title: &str,
-    columns: [(String, [Option<f64>; 3]); COLUMNS],
+    columns: [(String, [Option<f64>; NAMES]); COLUMNS],
 ) -> anyhow::Result<()> {
-    const WIDTH: f64 = 0.27;
+    let width = 0.81 / NAMES as f64;
     let mut bars = Vec::new();
     for (group, (_, figures)) in columns.iter().enumerate() {
         for ((at, figure), colour) in figures.iter().enumerate().zip(COLOURS) {
-            let left = group as f64 + 0.1 + at as f64 * WIDTH;
+            let left = group as f64 + 0.1 + at as f64 * width;
             bars.extend(figure.map(|value| (left, value, colour)));
         }
     }
@@ -103,12 +103,12 @@ pub(crate) fn bars<const COLUMNS: usize>(
     let centred = text(14).pos(Pos::new(HPos::Center, VPos::Bottom));
     chart.draw_series(bars.iter().map(|(left, value, colour)| {
         Rectangle::new(
-            [(*left, 0.0), (left + WIDTH * 0.92, *value)],
+            [(*left, 0.0), (left + width * 0.92, *value)],
             colour.filled(),
         )
     }))?;
     chart.draw_series(bars.iter().map(|(left, value, _)| {
-        Text::new(short(*value), (left + WIDTH / 2.0, *value), centred.clone())
+        Text::new(short(*value), (left + width / 2.0, *value), centred.clone())
     }))?;
     name_columns(&chart, columns.map(|(name, _)| name))
 }

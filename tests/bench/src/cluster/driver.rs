@@ -15,7 +15,7 @@ const CONNECTIONS_MAX: usize = 12;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Calls {
-    /// A call for each, on shared connections. NATS has no calls: its client always merges.
+    /// A call for each, on shared connections.
     PerWrite,
     /// Those that wait on a shared connection go together.
     Merged,

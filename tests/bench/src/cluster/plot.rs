@@ -9,7 +9,7 @@ use plotters::prelude::*;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 use std::path::Path;
 
-const DRAWN: [System; 3] = [System::Aiex, System::Etcd, System::Nats];
+const DRAWN: [System; 2] = [System::Aiex, System::Etcd];
 
 /// Draws `figures` into a PNG file.
 pub(crate) fn draw(figures: &Figures, file: &Path) -> anyhow::Result<()> {
@@ -39,7 +39,6 @@ pub(crate) fn draw(figures: &Figures, file: &Path) -> anyhow::Result<()> {
 fn failovers(area: &Area<'_>, figures: &Figures) -> anyhow::Result<()> {
     let all = figures.calm.values().flat_map(|calm| &calm.kills_ms);
     let highest = all.copied().fold(1_000.0, f64::max) / 1e3;
-    let systems = [System::Aiex, System::Etcd];
     let mut chart = ChartBuilder::on(area)
         .caption(
             "seconds from kill -9 of the leader to the next write",
@@ -48,7 +47,7 @@ fn failovers(area: &Area<'_>, figures: &Figures) -> anyhow::Result<()> {
         .margin(8)
         .x_label_area_size(30)
         .y_label_area_size(64)
-        .build_cartesian_2d(0.0..systems.len() as f64, 0.0..highest * HEADROOM)?;
+        .build_cartesian_2d(0.0..DRAWN.len() as f64, 0.0..highest * HEADROOM)?;
     chart
         .configure_mesh()
         .disable_x_mesh()
@@ -58,7 +57,7 @@ fn failovers(area: &Area<'_>, figures: &Figures) -> anyhow::Result<()> {
         .y_label_style(text(14))
         .y_label_formatter(&|value| format!("{value:.1}"))
         .draw()?;
-    for ((column, system), colour) in systems.into_iter().enumerate().zip(COLOURS) {
+    for ((column, system), colour) in DRAWN.into_iter().enumerate().zip(COLOURS) {
         let kills = figures.calm.get(&system).map(|calm| &calm.kills_ms);
         let Some(times) = kills.filter(|kills| !kills.is_empty()) else {
             continue;
@@ -78,5 +77,5 @@ fn failovers(area: &Area<'_>, figures: &Figures) -> anyhow::Result<()> {
             beside,
         )])?;
     }
-    name_columns(&chart, systems.map(|system| system.to_string()))
+    name_columns(&chart, DRAWN.map(|system| system.to_string()))
 }

@@ -287,7 +287,7 @@ mod tests {
         assert_eq!((rounds.all(), rounds.steady()), (3, 2));
         assert!(
             rounds
-                .ratios(System::Aiex, System::Nats, (16, Calls::Merged), rate)
+                .ratios(System::Aiex, System::Earlier, (16, Calls::Merged), rate)
                 .is_empty()
         );
         assert_eq!(

@@ -4,7 +4,6 @@ use crate::Bench;
 use crate::cluster::aiex::Aiex;
 use crate::cluster::driver::Cluster;
 use crate::cluster::etcd::Etcd;
-use crate::cluster::nats::Nats;
 use anyhow::Context as _;
 use clap::ValueEnum;
 use serde::Serialize;
@@ -21,12 +20,10 @@ pub(crate) enum System {
     Earlier,
     /// Values at keys
     Etcd,
-    /// Messages to streams, every write synced
-    Nats,
 }
 
 impl System {
-    pub(crate) const ALL: [Self; 4] = [Self::Aiex, Self::Earlier, Self::Etcd, Self::Nats];
+    pub(crate) const ALL: [Self; 3] = [Self::Aiex, Self::Earlier, Self::Etcd];
 
     /// Starts three members on empty folders below `home`; ready when they take appends.
     pub(crate) async fn start(
@@ -41,7 +38,6 @@ impl System {
                 Box::new(Aiex::start(earlier, home).await?)
             }
             Self::Etcd => Box::new(Etcd::start(&bench.peers, home).await?),
-            Self::Nats => Box::new(Nats::start(&bench.peers, home).await?),
         })
     }
 }
@@ -52,7 +48,6 @@ impl fmt::Display for System {
             Self::Aiex => "Aiex",
             Self::Earlier => "the last release",
             Self::Etcd => "etcd",
-            Self::Nats => "NATS",
         })
     }
 }
