@@ -27,13 +27,36 @@ fn rust_files() -> Result<Vec<String>> {
         .collect())
 }
 
+/// Only a module named `tests`: much of the product is about its users' tests, and is named after them.
 fn is_test_code(name: &str) -> bool {
-    let file = name.rsplit('/').next().unwrap_or(name);
-    name.starts_with("tests/")
-        || name.contains("/tests/")
-        || file == "tests.rs"
-        || file.ends_with("_tests.rs")
-        || file.starts_with("test_")
+    name.split('/')
+        .any(|part| part == "tests" || part == "tests.rs")
+}
+
+/// The text before a file's inline tests. A `mod tests;` may stand at the top, and ends nothing.
+fn before_inline_tests(text: &str) -> &str {
+    let has_body = |start: &usize| {
+        let declaration = text[*start..].lines().nth(1);
+        declaration.is_some_and(|line| line.ends_with('{'))
+    };
+    let end = text
+        .match_indices("#[cfg(test)]\nmod ")
+        .map(|(start, _)| start)
+        .find(has_body);
+    &text[..end.unwrap_or(text.len())]
+}
+
+#[test]
+fn product_code_is_not_taken_for_tests() {
+    for name in ["a/test_map.rs", "a/red_tests.rs", "a/run_tests/text.rs"] {
+        assert!(!is_test_code(name), "{name}");
+    }
+    for name in ["tests/a.rs", "a/tests.rs", "a/tests/b.rs"] {
+        assert!(is_test_code(name), "{name}");
+    }
+    let product = "#[cfg(test)]\nmod tests;\nfn run() {}\n";
+    let file = format!("{product}#[cfg(test)]\nmod more {{\n}}\n");
+    assert_eq!(before_inline_tests(&file), product);
 }
 
 #[test]
@@ -44,12 +67,7 @@ fn files_fit_a_head() -> Result<()> {
             continue;
         }
         let text = read(name)?;
-        let lines = text
-            .split("#[cfg(test)]\nmod ")
-            .next()
-            .unwrap_or(&text)
-            .lines()
-            .count();
+        let lines = before_inline_tests(&text).lines().count();
         if lines > LINES_MAX {
             long.push(format!("{name}: {lines} lines, at most {LINES_MAX}"));
         }
@@ -175,11 +193,10 @@ fn tests_do_not_sleep() -> Result<()> {
         .filter(|name| !name.starts_with("tests/tidy/"))
     {
         let text = read(name)?;
-        let inline_tests = text.find("#[cfg(test)]\nmod ").unwrap_or(text.len());
         let from = if is_test_code(name) {
             0
         } else {
-            text[..inline_tests].lines().count()
+            before_inline_tests(&text).lines().count()
         };
         for (number, line) in text.lines().enumerate().skip(from) {
             if line.contains("thread::sleep(") || line.contains("time::sleep(") {
@@ -203,7 +220,7 @@ fn tasks_are_spawned_in_one_file_per_crate() -> Result<()> {
             continue;
         }
         let text = read(name)?;
-        let code = text.split("#[cfg(test)]\nmod ").next().unwrap_or(&text);
+        let code = before_inline_tests(&text);
         if code.contains("tokio::spawn(") || code.contains("task::spawn(") {
             loose.push(name.clone());
         }

@@ -455,10 +455,4 @@ fn build_targets(
 }
 
 #[cfg(test)]
-mod affinity_tests;
-#[cfg(test)]
-mod metering_tests;
-#[cfg(test)]
-mod offline_tests;
-#[cfg(test)]
 mod tests;

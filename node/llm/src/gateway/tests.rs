@@ -1,5 +1,9 @@
 //! The gateway over providers that play a list of outcomes, in virtual time.
 
+mod affinity;
+mod metering;
+mod offline;
+
 use super::*;
 use crate::config::{ProviderConfig, RouteConfig};
 use crate::error::Stage;

@@ -23,7 +23,7 @@ use aiex_verification::{
 /// What `mix test --warnings-as-errors` says after tests that passed; an alias may give that option.
 const ABORTED: &str = "Test suite aborted after successful execution due to warnings";
 
-pub(super) type Judged = Result<RoundEnd, Blocked>;
+pub(super) type JudgedRound = Result<RoundEnd, Blocked>;
 
 impl Executor {
     /// Sorts the failures into `tests`.
@@ -34,7 +34,7 @@ impl Executor {
         ran: &Tally,
         tests: &mut TestStandings,
         trail: &mut AccessLog,
-    ) -> Judged {
+    ) -> JudgedRound {
         let output = answer.finished.combined();
         if answer.status == VmStatus::Ok && !output.contains(ABORTED) {
             return Ok(RoundEnd::Holds(None));
@@ -77,7 +77,7 @@ impl Executor {
         blocked: Option<Blocked>,
         tests: &mut TestStandings,
         trail: &mut AccessLog,
-    ) -> Judged {
+    ) -> JudgedRound {
         let is_explained = |test: &TalliedTest| {
             let message = test.message.as_deref().unwrap_or_default();
             blocked
@@ -235,7 +235,7 @@ impl Executor {
         output: &str,
         blocked: Option<Blocked>,
         trail: &mut AccessLog,
-    ) -> Judged {
+    ) -> JudgedRound {
         let is_in_source = is_source_error(output) || output.contains(ABORTED);
         let likely = match blocked {
             Some(blocked) if blocked.is_certain && !is_in_source => return Err(blocked),

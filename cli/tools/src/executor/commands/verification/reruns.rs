@@ -13,7 +13,7 @@ use super::{
         project_copy::Copy,
     },
     affected_tests::{Round, RoundEnd, tally},
-    failed_tests::{Judged, files_of},
+    failed_tests::{JudgedRound, files_of},
 };
 use crate::access_log::AccessLog;
 
@@ -28,7 +28,7 @@ impl Executor {
         ran: &Tally,
         new: &[TalliedTest],
         trail: &mut AccessLog,
-    ) -> Judged {
+    ) -> JudgedRound {
         self.end_warm_vms();
         if !self.have_passed(&self.run_files(round, &files_of(new), None, trail)?, new)? {
             return Ok(RoundEnd::Fails);

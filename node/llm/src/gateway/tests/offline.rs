@@ -1,6 +1,5 @@
 //! The offline engine behind the gateway, and what `Gateway::new` makes of a configuration.
 
-use super::tests::{Player, gateway_of, reply, request};
 use super::*;
 use crate::config::{ProviderConfig, RouteConfig};
 use crate::stream::{Reply, StreamEvent};

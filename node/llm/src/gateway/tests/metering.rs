@@ -1,6 +1,5 @@
 //! Every attempt is admitted before it is sent and settled exactly once, however it ends.
 
-use super::tests::{Play, Player, gateway_of, request};
 use super::*;
 use crate::error::ErrorKind;
 use crate::metering_trait::{Bill, Intent, Reservation};

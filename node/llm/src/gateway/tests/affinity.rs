@@ -1,7 +1,6 @@
 //! Conversations stay with the target that answered them.
 
-use super::Config;
-use super::tests::{Player, ask_in, gateway_of, paused};
+use super::{Config, Player, ask_in, gateway_of, paused};
 use std::time::Duration;
 
 #[tokio::test(start_paused = true)]
@@ -21,7 +20,7 @@ async fn a_conversation_stays_where_it_was_answered() {
 async fn a_conversation_leaves_a_target_that_fails() {
     let (a, b) = (
         Player::new("a", &[paused(5_000)]),
-        Player::new("b", &[super::tests::Play::Answer, paused(5_000)]),
+        Player::new("b", &[super::Play::Answer, paused(5_000)]),
     );
     let gateway = gateway_of(Config::default(), &[&a, &b]);
     assert_eq!(ask_in("one", &gateway).await.unwrap(), "b");
