@@ -1,5 +1,6 @@
 //! The promise to the earlier release: a cluster goes on under the next one, and so do its data, its files and its programs.
 
+mod checkout;
 mod files;
 mod programs;
 mod team_data;

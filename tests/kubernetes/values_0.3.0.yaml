@@ -1,4 +1,4 @@
-# The defaults of chart 0.3.0, which its releases keep under `helm upgrade --reuse-values`.
+# The defaults of charts 0.3.0 and 0.4.0, which their releases keep under `helm upgrade --reuse-values`.
 enabled: true
 nameOverride: ""            # RELEASE-NAME
 fullnameOverride: ""        # NAME

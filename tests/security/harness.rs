@@ -31,6 +31,7 @@ impl Company {
             Cluster::start_as(program, home.path(), nodes, Some(config))?,
         );
         let admin = CommandLine::new(home.path(), &project, cluster.nodes.first())?;
+        admin.copy_compiled_scripts()?;
         aiex_tests::wait_until("every node has every shard", WITHIN, || {
             let shards = admin.json("list shards")?;
             Ok(items(&shards["shards"])

@@ -64,6 +64,7 @@ impl World {
     ) -> Result<Self> {
         let home = tempfile::tempdir()?;
         let project = project(home.path())?;
+        CommandLine::new(home.path(), &project, None)?.copy_compiled_scripts()?;
         let model = script.map(ScriptedModel::start).transpose()?;
         let config = model
             .as_ref()

@@ -73,3 +73,19 @@ fn the_verdict_needs_no_model_and_its_build_completes_the_graph() -> Result<()> 
         &["test/order_test.exs: test sums"],
     )
 }
+
+/// If the product looked elsewhere, every test that verifies would only get slower.
+#[test]
+fn the_scripts_that_the_fixture_compiled_are_the_ones_that_run() -> Result<()> {
+    let world = World::shop()?.with_git()?;
+    world.write("test/order_test.exs", TEST)?;
+    world.run(&["verify", "changes"])?.expect(0)?;
+    let sandbox = world.cli()?.project_state()?.join("tools/sandbox");
+    for folder in ["scripts", "home"] {
+        let scripts = std::fs::read_dir(sandbox.join(folder))?
+            .flatten()
+            .filter(|entry| entry.file_name().to_string_lossy().contains("-aiex.exs"));
+        assert_eq!(scripts.count(), 1, "in {folder}");
+    }
+    Ok(())
+}

@@ -11,7 +11,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 /// Files of the earlier release that any run can read; its README says how they were made.
-const RELEASED: &str = "released";
+pub(super) const RELEASED: &str = "released";
 const BACKUP: &str = "cluster.backup";
 /// From 0.3.0: a backup of the empty cluster, and an increment with all the rest.
 const INCREMENTS: &str = "increments";
@@ -19,7 +19,7 @@ const KEY: &str = "master.key";
 const TOKEN: &str = "token";
 const INVENTORY: &str = "inventory.json";
 /// Where `tests/upgrade` puts such files anew.
-const KEEP: &str = "AIEX_KEEP_RELEASED";
+pub(super) const KEEP: &str = "AIEX_KEEP_RELEASED";
 
 #[test]
 #[ignore = "needs the programs of an earlier release, which `make upgrade` builds"]
@@ -179,6 +179,11 @@ fn files_of_0_2_0_open_whole() -> Result<()> {
 #[test]
 fn files_of_0_3_0_open_whole() -> Result<()> {
     read_released("0.3.0")
+}
+
+#[test]
+fn files_of_0_4_0_open_whole() -> Result<()> {
+    read_released("0.4.0")
 }
 
 fn read_released(version: &str) -> Result<()> {

@@ -5,7 +5,6 @@ use std::{
     collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
-    process::Command,
     sync::Arc,
 };
 
@@ -51,13 +50,8 @@ impl Project {
 
     pub fn with_policy(policy: Policy) -> Self {
         let place = tempfile::tempdir().unwrap();
-        let made = Command::new("mix")
-            .args(["new", "demo"])
-            .current_dir(place.path())
-            .env("HOME", place.path())
-            .output()
-            .expect("mix is needed; run tests/setup");
-        assert!(made.status.success(), "mix new: {made:?}");
+        aiex_tests::mix_project(place.path(), "demo").unwrap();
+        aiex_tests::copy_compiled_scripts(&place.path().join("state")).unwrap();
         let executor = Self::executor(place.path(), "state", policy);
         Self {
             place,
