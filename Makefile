@@ -25,8 +25,8 @@ BUILD_BENCH := cargo build --profile shipped --locked -p aiex-bench
 # Where `make install` puts what `make build` makes. PROGRAMS=aiex leaves out the node, and with it RocksDB.
 PREFIX ?= $(HOME)/.local
 PROGRAMS ?= aiex aiex-node
-# The commits of 0.1.0, 0.2.0 and 0.3.0.
-RELEASES := 52246a3 8232030 c38e1943
+# The commits of 0.1.0, 0.2.0, 0.3.0 and 0.4.0.
+RELEASES := 52246a3 8232030 c38e1943 c1a2e071
 # Runs chosen tests without a time limit.
 SOAK := AIEX_SEED=$(or $(SEED),1) tests/suite only --profile soak
 # How many random ones `make bench-elixir` applies.
@@ -35,6 +35,12 @@ REFACTORINGS ?= 100
 .PHONY: help setup build check fix test test-slow test-long demo bench bench-elixir chaos chaos-long real-model upgrade docs
 .PHONY: test-turns test-workers test-verdicts test-approvals test-kills bench-release kubernetes test-kubernetes image release screens advisories
 .PHONY: install shipped check-platforms console-pictures console-assets test-keycloak test-images coverage
+.PHONY: test-app test-random test-simulation release-check
+
+# Clippy compiles our crates in debug builds, so that `make check` needs no second pass. Not in optimised ones: it turns
+# some of the compiler's optimisations off.
+check test upgrade kubernetes real-model docs screens console-pictures: export RUSTC_WORKSPACE_WRAPPER := clippy-driver
+test-%: export RUSTC_WORKSPACE_WRAPPER := clippy-driver
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -63,13 +69,10 @@ check-platforms: ## type-check both programs for macOS and for Linux on arm64
 	@tests/setup slow
 	tests/platforms $(AIEX_CACHE)/zig
 
-check: ## all formatters, linters and type checkers; changes no file
-	@tests/installers/tools git python3
-	@tests/source_times before $(CARGO_TARGET_DIR)
+check: ## all formatters, linters and type checkers, and that every test is run; changes no file
+	@tests/suite check
 	cargo fmt --all --check
-	tests/setup check cargo clippy --workspace --all-targets --locked -- -D warnings
-	@tests/source_times after $(CARGO_TARGET_DIR)
-	shellcheck $$(grep -ls '^#!.*sh$$' packaging/* tests/{kubernetes,coverage,installers}/*) tests/{setup,suite,platforms,installed_programs} \
+	shellcheck $$(grep -ls '^#!.*sh$$' packaging/* tests/{kubernetes,coverage,installers}/*) tests/{setup,suite,timed,platforms,installed_programs} \
 		cli/tools/src/executor/commands/*.sh packaging/ci/* tests/console/with_clock node/console/assets/renew .ci/run
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
 	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs tests/session/editors/hosted.mjs
@@ -77,10 +80,11 @@ check: ## all formatters, linters and type checkers; changes no file
 	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
 	$(KUBE) ruff check --no-cache --select E4,E7,E9,F . $$(git grep -l '^#!.*python')
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
-		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary tests/bench/evaluate
+		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary tests/bench/evaluate tests/release_check
+	$(KUBE) mypy --strict --cache-dir $(AIEX_CACHE)/mypy tests/app
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
-	mix format --check-formatted packaging/*.exs cli/tools/src/executor/commands/*.exs tests/bench/src/radar/*.exs tests/bench/src/verdict/*.exs cli/verification/src/project_vm/*.exs 'tests/session/{database,migrations}_project/**/*.{ex,exs}' \
+	mix format --check-formatted packaging/*.exs tests/app/*.exs cli/tools/src/executor/commands/*.exs tests/bench/src/radar/*.exs tests/bench/src/verdict/*.exs cli/verification/src/project_vm/*.exs 'tests/session/{database,migrations}_project/**/*.{ex,exs}' \
 		node/analysis/testing/src/{test_gen/scenarios/*,measurement/{diagnostics,sandboxes}}.exs node/analysis/tests/suite/mix/stored/*.ex
 
 fix: ## apply formatting and the lints' own fixes; render k8s/
@@ -92,11 +96,21 @@ fix: ## apply formatting and the lints' own fixes; render k8s/
 test: ## unit, crate and whole-system tests; ONLY=WORD picks by name, also slow ones
 	@tests/suite $(if $(ONLY),only $(ONLY),quick)
 
-test-slow: ## most whole-system tests, pods, the browser, Gitea, SDKs, the oldest Elixir, a short chaos run
+test-slow: ## most whole-system and random tests, pods, the browser, Gitea, SDKs, the oldest Elixir, a short chaos run
 	@tests/suite slow
 
-test-long: ## all other tests: random histories, large sessions, the longest ones, other assistants, every Elixir
+test-long: ## large sessions, the longest whole-system tests, other assistants, every Elixir
 	@tests/suite long
+
+test-app: ## verdicts, a rename, migrations, evaluate and undo in a copy of the Phoenix application PROJECT=DIR; ONLY=WORD picks some
+	@[ -n "$$PROJECT" ] || { echo "say which: make test-app PROJECT=DIR (a Phoenix application with PostgreSQL, after mix deps.get)" >&2; exit 2; }
+	tests/setup app cargo build --locked --workspace --bin aiex --bin aiex-node --example translate
+	AIEX_PROGRAMS=$(CARGO_TARGET_DIR)/debug AIEX_PROJECT="$$PROJECT" \
+		python3 -B -m unittest discover -v -s tests/app $(if $(ONLY),-k $(ONLY))
+
+release-check: ## all that CI does not run, from where it stopped; takes PROJECT=DIR and DATABASE=DIR; PARTS="NAME ..." picks some, STATUS=1 runs none
+	@tests/installers/tools git python3
+	@python3 -B tests/release_check/run_parts.py $(if $(STATUS),--status) $(PARTS)
 
 coverage: ## which lines of the Rust and Elixir code the tests run; fails below a floor
 	@tests/setup long
@@ -113,7 +127,7 @@ demo: ## the main job on a real Elixir project, start to finish
 		tests/setup demo cargo build --release --locked -p aiex -p aiex-node -p aiex-scripted-provider --bin aiex-scripted-provider; \
 		AIEX_DEMO_PROGRAMS=$$installed tests/demo release; \
 	else \
-		tests/setup demo cargo build --locked --workspace --bin aiex --bin aiex-node --bin aiex-scripted-provider --example translate; \
+		RUSTC_WORKSPACE_WRAPPER=clippy-driver tests/setup demo cargo build --locked --workspace --bin aiex --bin aiex-node --bin aiex-scripted-provider --example translate; \
 		tests/demo; \
 	fi
 
@@ -193,9 +207,16 @@ test-turns: ## 100 random replies against their calls one by one; 300 steps with
 
 test-workers: ## a worker killed at each of 20 steps, 200 edits on seeds, 10,000 merges, 2,000 random checkouts
 	@tests/setup slow
-	AIEX_ROUNDS=200 $(SOAK) --run-ignored all security::workers::
+	AIEX_ROUNDS=200 $(SOAK) security::workers::
 	AIEX_ROUNDS=10000 $(SOAK) tests::merges
 	AIEX_ROUNDS=2000 $(SOAK) random_checkouts
+
+test-simulation: ## 2,000 seeds of the simulations of Raft, placement and quotas
+	AIEX_ROUNDS=2000 $(SOAK) --filterset 'binary(simulation) | package(aiex-placement) | package(aiex-quota)'
+
+test-random: ## 10,000 each of damaged requests, generated requests under a budget, and refactorings
+	AIEX_ROUNDS=10000 $(SOAK) damaged_bodies random_refactorings_parse
+	AIEX_ROUNDS=20 $(SOAK) generated_requests_stay_within
 
 test-keycloak: ## sign-on against a real Keycloak, which needs Java 17 or newer; ONLY=WORD picks some
 	@tests/setup keycloak

@@ -1,5 +1,5 @@
 # On a tag vVERSION: runs `make release` on x86-64 and arm64, pushes the x86-64 image to ghcr.io/OWNER/REPOSITORY:VERSION
-# and publishes the files as a GitHub release. It does not run the tests: tag a commit that passed them.
+# and publishes the files as a GitHub release. Nothing is published unless the tests pass on that commit.
 name: Release
 
 on:
@@ -16,6 +16,34 @@ defaults:
     shell: bash
 
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+    permissions:
+      contents: read
+
+  # Pods and images need root, and the soaks may outlast a job: `make release-check` runs those before the tag.
+  release-check:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test-long, upgrade, chaos, test-keycloak, demo, docs, coverage, advisories]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    permissions:
+      contents: read
+    env:
+      CARGO_INCREMENTAL: "0"
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+          # Earlier releases are built from the history.
+          fetch-depth: 0
+
+      - uses: ./.github/actions/prepare-runner
+
+      - run: make ${{ matrix.target }}
+
   # Runs the build scripts of dependencies, so its token is read-only. It restores no cache, so
   # nothing from an earlier run can end up in a release.
   build:
@@ -60,7 +88,7 @@ jobs:
           retention-days: 7
 
   image:
-    needs: build
+    needs: [test, release-check, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:

@@ -1,4 +1,4 @@
-# Runs `.ci/run` on x86-64, `make test` on arm64, and the unit tests and a verified change on macOS.
+# Runs `.ci/run` and `make test-app` on x86-64, `make test` on arm64, and the unit tests and a verified change on macOS.
 # The runner's user is not root, so the tests on real Kubernetes pods are skipped.
 name: Test
 
@@ -7,6 +7,7 @@ on:
     branches: [main]
   pull_request:
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
@@ -71,6 +72,37 @@ jobs:
       - name: Report disk usage
         if: ${{ !cancelled() }}
         run: df -h "$HOME"
+
+  application:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    env:
+      CARGO_INCREMENTAL: "0"
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+
+      - uses: ./.github/actions/prepare-runner
+
+      # Ubuntu's own Elixir is too old for Phoenix.
+      - name: Install Elixir
+        run: |
+          tests/setup test
+          echo "$HOME/.cache/aiex/elixirs/1.19/bin" >> "$GITHUB_PATH"
+
+      - name: Generate a Phoenix application
+        working-directory: ${{ runner.temp }}
+        run: |
+          mix local.hex --force
+          mix local.rebar --force
+          mix archive.install hex phx_new 1.8.12 --force
+          mix phx.new shop --no-install --no-version-check
+          cd shop
+          mix deps.get
+          MIX_ENV=test mix compile
+
+      - run: make test-app PROJECT="$RUNNER_TEMP/shop"
 
   arm64:
     runs-on: ubuntu-24.04-arm

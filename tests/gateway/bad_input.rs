@@ -12,7 +12,7 @@ const PATHS: [&str; 4] = [CHAT, "/v1/responses", "/v1/messages", "/v1/embeddings
 const ASKED: &str =
     r#"{"model":"over-openai","max_tokens":9,"messages":[{"role":"user","content":"say text"}]}"#;
 /// Bodies with some of their bytes changed.
-const DAMAGED_BODIES: usize = 10_000;
+const DAMAGED_BODIES: u64 = 500;
 
 fn bearer(token: &str) -> String {
     format!("authorization: Bearer {token}\r\n")
@@ -195,18 +195,19 @@ fn half_an_emoji_is_no_reason_to_refuse() -> Result<()> {
 }
 
 #[test]
-fn ten_thousand_damaged_bodies_are_answered() -> Result<()> {
+fn damaged_bodies_are_answered() -> Result<()> {
     let world = World::start(script(), "")?;
     let identity = bearer(&world.node.token()?);
     let mut client = Client::connect(&world.node.address)?;
-    let (mut seed, mut refused) = (0x5eed_u64, 0);
+    let (mut seed, mut refused) = (aiex_soak::seed(0x5eed), 0);
+    let bodies = aiex_soak::rounds(DAMAGED_BODIES) as usize;
     println!("seed {seed:#x}");
     let mut next = |below: usize| {
         // an odd multiplier and the upper bits: enough to spread damage
         seed = seed.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
         (seed >> 33) as usize % below
     };
-    for number in 0..DAMAGED_BODIES {
+    for number in 0..bodies {
         let mut body = ASKED.as_bytes().to_vec();
         for _ in 0..=next(4) {
             if body.len() == 1 {
@@ -227,7 +228,7 @@ fn ten_thousand_damaged_bodies_are_answered() -> Result<()> {
             refused += 1;
         }
     }
-    println!("{refused} of {DAMAGED_BODIES} refused, the others were still good");
-    ensure!(refused > DAMAGED_BODIES / 2, "only {refused} were refused");
+    println!("{refused} of {bodies} refused, the others were still good");
+    ensure!(refused > bodies / 2, "only {refused} were refused");
     Ok(())
 }

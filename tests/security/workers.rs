@@ -274,7 +274,6 @@ fn revoking_the_sender_ends_the_turn_and_keeps_its_files() -> Result<()> {
 }
 
 #[test]
-#[ignore = "takes minutes; make test-workers runs it"]
 fn ten_tasks_of_two_teams_share_four_workers_in_turn() -> Result<()> {
     let (company, _model) = start_without_mix(
         1,

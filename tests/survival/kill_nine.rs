@@ -1,4 +1,4 @@
-//! Two hundred `kill -9` at random points of scripted sessions with edits: nothing that was shown is lost, and no
+//! `kill -9` at random points of scripted sessions with edits: nothing that was shown is lost, and no
 //! edit is applied twice.
 //!
 //! The terminal program runs a turn of many edits; the node is killed again and again meanwhile and started on the
@@ -15,8 +15,8 @@ use std::process::Child;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
-/// Kills over all sessions.
-const KILLS: u64 = 60;
+/// Kills over all sessions; `make test-kills` makes 200.
+const KILLS: u64 = 10;
 /// A node lives between nothing and this long before it is killed.
 const LIFE_MS_MAX: u64 = 700;
 /// Longest that one turn may take while its node runs. Each start has a limit of its own.

@@ -145,7 +145,7 @@ fn run_apart(seed: u64, scenario: Option<&str>) -> Result<String, String> {
 
 #[test]
 fn seeds_lose_and_double_nothing() {
-    play_seeds(aiex_soak::rounds(6), None);
+    play_seeds(aiex_soak::rounds(1), None);
 }
 
 #[test]

@@ -18,7 +18,6 @@ const PICTURE: &str =
     "rm -r tmp; find . -mindepth 1 -printf '%p %m %l\\n' -type f -exec sha256sum {} ';' | sort";
 
 #[test]
-#[ignore = "takes minutes; make test-workers runs it"]
 fn twenty_steps_with_a_death_in_each_give_the_bytes_of_an_undisturbed_run() -> Result<()> {
     let edit = |step| json!({"path": "notes.md", "edits": [{"old": "END", "new": format!("note {step}\nEND")}], "verify": false});
     let steps = (0..=20)

@@ -166,7 +166,7 @@ fn the_forge_shows_the_tree_of_the_result_or_the_task_says_why_not() -> Result<(
         commits: Vec::new(),
     };
     // a step's output is cut after 4,000 characters
-    for turn in 1..=aiex_soak::rounds(6).min(50) {
+    for turn in 1..=aiex_soak::rounds(2).min(50) {
         let task = history.turn(if turn == 1 {
             "--pull-request work"
         } else {

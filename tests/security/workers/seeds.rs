@@ -31,7 +31,7 @@ const FILES: [(&str, &str); 5] = [
     ("priv/rate", "NNN"),
 ];
 
-/// `AIEX_ROUNDS=200` makes more edits than one of each file; those are drawn at random.
+/// Edits each file in turn, and then files at random; `make test-workers` makes 200 edits.
 #[test]
 fn a_seeded_build_runs_the_code_of_a_cold_one_and_compiles_no_dependency_again() -> Result<()> {
     let (company, _model) = start(
@@ -54,7 +54,7 @@ fn a_seeded_build_runs_the_code_of_a_cold_one_and_compiles_no_dependency_again()
         )
     };
     FILES.into_iter().try_for_each(|file| edit(file, 0))?;
-    let edits = aiex_soak::rounds(FILES.len() as u64) as usize;
+    let edits = aiex_soak::rounds(2) as usize;
     for round in 0..=edits {
         let drawn = aiex_tool_calls::content_hash(&round.to_string())
             .bytes()

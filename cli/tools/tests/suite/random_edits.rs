@@ -173,7 +173,7 @@ impl Trial {
 
 #[test]
 fn the_resident_vm_and_a_fresh_mix_agree_on_every_elixir() {
-    let edits = aiex_soak::rounds(10);
+    let edits = aiex_soak::rounds(3);
     let mut trial = Trial::new(aiex_soak::seed(1));
     println!("AIEX_SEED={}", trial.state);
     let mut values = [1; KNOBS.len()];
