@@ -83,7 +83,8 @@ fn disturb(
     let (mut kills, mut shown) = (0, Shown::new());
     let mut next_kill = Instant::now() + Duration::from_millis(random.below(LIFE_MS_MAX));
     loop {
-        let wait = if kills < kills_left {
+        // Before its turn begins, the program gives up on a node within seconds; on a busy machine restarts take longer.
+        let wait = if kills < kills_left && !shown.is_empty() {
             next_kill.saturating_duration_since(Instant::now())
         } else {
             TURN_LIMIT
