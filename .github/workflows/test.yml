@@ -100,7 +100,7 @@ jobs:
           mix phx.new shop --no-install --no-version-check
           cd shop
           mix deps.get
-          MIX_ENV=test mix compile
+          env MIX_ENV=test mix compile
 
       - run: make test-app PROJECT="$RUNNER_TEMP/shop"
 

@@ -28,7 +28,9 @@ class Packages(TestCase):
 
     def test_archive_and_hex_package_do_the_main_job_in_an_empty_home(self) -> None:
         home = self.enterContext(TemporaryDirectory())
-        run(f"install -s -D -t {home}/programs {self.programs}/aiex{{,-node}}; packaging/release {home}/programs {home}/release")
+        # At the usual level, compressing the debug programs takes most of a minute.
+        run(f"install -s -D -t {home}/programs {self.programs}/aiex{{,-node}}; packaging/release {home}/programs {home}/release",
+            DPKG_DEB_COMPRESSOR_LEVEL="1")
         said = run("""cd ~/release; sha256sum --check SHA256SUMS; dpkg-deb --contents *.deb
           cd; rm -r programs; mkdir package; unset "${!XDG_@}"; PATH=~/.local/bin:$PATH
           sh release/install.sh release; cat release/*-requirements.txt
