@@ -438,8 +438,8 @@ fn works_as_an_ordinary_user() {
     let home = place.path().join("home");
     fs::create_dir(&home).unwrap();
     std::os::unix::fs::chown(&home, Some(NOBODY), Some(NOBODY)).unwrap();
-    let open = std::os::unix::fs::PermissionsExt::from_mode(0o755);
-    fs::set_permissions(place.path(), open).unwrap();
+    // the fixtures are kept beside the program
+    std::os::unix::fs::chown(place.path(), Some(NOBODY), Some(NOBODY)).unwrap();
     let output = Command::new(&program)
         .args([
             "--exact",
