@@ -56,8 +56,8 @@ def switched_off_rust_tests() -> Iterator[str]:
             source = file.read_text()
             if not target["test"] and UNIT_TEST.search(source):
                 yield f"{file}: set `test = true` for its target in Cargo.toml"
-            if not target["doctest"] and has_doctest(source):
-                yield f"{file}: its example needs a library with `doctest = true` in Cargo.toml"
+            if target["kind"] != ["lib"] and has_doctest(source):
+                yield f"{file}: move its example to a library, or mark it as `text`"
 
 
 def main() -> None:
