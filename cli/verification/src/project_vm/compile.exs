@@ -46,6 +46,7 @@ defmodule Aiex.Compile do
   defp everything(kinds, again?) do
     leads_nowhere? = &String.contains?(&1, kinds)
     known = warnings(compile())
+    unload_redefined()
     others? = again? and Version.match?(System.version(), "< 1.15.0")
 
     again =
@@ -87,6 +88,21 @@ defmodule Aiex.Compile do
     end
   after
     Code.put_compiler_option(:ignore_already_consolidated, false)
+  end
+
+  # To warn that a module is redefined, the compiler loads the library's. From 1.19 on that one stays.
+  defp unload_redefined do
+    for {_root, config} <- Aiex.Layout.projects(),
+        own = Aiex.Layout.build(config[:app]),
+        {:ok, names} <- [File.ls(Path.join(own, "ebin"))],
+        name <- names,
+        Path.extname(name) == ".beam",
+        module = String.to_atom(Path.rootname(name)),
+        {:file, [_ | _] = file} <- [:code.is_loaded(module)],
+        Path.basename(Path.dirname(file)) == "ebin",
+        Path.expand(file) != Path.expand("ebin/#{name}", own),
+        :code.soft_purge(module),
+        do: :code.delete(module)
   end
 
   # That of other environments is compiled, and not run. A change of it replaces the VM.
