@@ -35,7 +35,7 @@ REFACTORINGS ?= 100
 .PHONY: help setup build check fix test test-slow test-long demo bench bench-elixir chaos chaos-long real-model upgrade docs
 .PHONY: test-turns test-workers test-verdicts test-approvals test-kills bench-release kubernetes test-kubernetes image release screens advisories
 .PHONY: install shipped check-platforms console-pictures console-assets test-keycloak test-images coverage
-.PHONY: test-app test-random test-simulation release-check
+.PHONY: test-app test-histories test-random test-simulation release-check
 
 # Clippy compiles our crates in debug builds, so that `make check` needs no second pass. Not in optimised ones: it turns
 # some of the compiler's optimisations off.
@@ -217,6 +217,9 @@ test-simulation: ## 2,000 seeds of the simulations of Raft, placement and quotas
 test-random: ## 10,000 each of damaged requests, generated requests under a budget, and refactorings
 	AIEX_ROUNDS=10000 $(SOAK) damaged_bodies random_refactorings_parse
 	AIEX_ROUNDS=20 $(SOAK) generated_requests_stay_within
+
+test-histories: ## 300 random histories of edits, Git commands, limits and kills; plain mix test judges the verdicts
+	@AIEX_ROUNDS=$${AIEX_ROUNDS:-300} tests/suite histories
 
 test-keycloak: ## sign-on against a real Keycloak, which needs Java 17 or newer; ONLY=WORD picks some
 	@tests/setup keycloak

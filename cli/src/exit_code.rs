@@ -1,5 +1,6 @@
 //! The one table of exit codes; `docs/cli.md` prints the same.
 
+use aiex_contract::VerdictOutcome;
 use aiex_executor::Ending;
 use aiex_proto::code::ErrorCode;
 
@@ -36,6 +37,16 @@ impl Exit {
             Self::NotChecked => 8,
             Self::NeedsAnswer => 9,
             Self::Interrupted => 130,
+        }
+    }
+}
+
+impl From<&VerdictOutcome> for Exit {
+    fn from(outcome: &VerdictOutcome) -> Self {
+        match outcome {
+            VerdictOutcome::Passed | VerdictOutcome::NothingToCheck => Self::Done,
+            VerdictOutcome::Failed => Self::VerificationFailed,
+            VerdictOutcome::Unchecked(_) => Self::NotChecked,
         }
     }
 }

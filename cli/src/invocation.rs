@@ -171,7 +171,13 @@ impl Invocation {
             .extend(project.not_its_own(&self.environment));
         let setup = AgentSetup::read(&project.root, self.environment.home.as_deref());
         settings.exclude.extend(setup.exclude.clone());
-        let state = project.open_state()?;
+        let mut state = project.open_state()?;
+        if let Some(root) = aiex_tools::main_checkout(&project.root) {
+            state = state.sharing_with(
+                root.clone(),
+                Project::at(&self.environment, root).open_state()?,
+            );
+        }
         Ok(Workplace {
             setup,
             project,

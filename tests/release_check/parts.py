@@ -70,6 +70,7 @@ def all_parts() -> list[Part]:
         Part("test-turns"),
         Part("test-approvals"),
         Part("test-random"),
+        Part("test-histories"),
         Part("test-verdicts"),
         Part("test-workers", (MICROMAMBA,)),
         Part("coverage", (MICROMAMBA,)),

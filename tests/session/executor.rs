@@ -88,7 +88,8 @@ async fn turn(world: &World) -> Result<(String, Driver<Agreeing>)> {
         limits: Limits::default(),
         approve_here: false,
         asks_for_grants: false,
-        allow_unchecked: false,
+        // this executor has no Elixir
+        allow_unchecked: true,
         state,
     };
     let mut driver =

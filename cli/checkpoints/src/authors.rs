@@ -35,6 +35,8 @@ pub struct Evidence<'a> {
     pub accesses: &'a [FileAccess],
     /// Of a command that the sandbox watched.
     pub writers: Option<&'a Writers>,
+    /// Of a command during which Git did something.
+    pub git: Option<&'a crate::GitReport>,
 }
 
 /// The authors of a checkpoint's changes, by path. Of any other path the author is not known.
@@ -78,6 +80,10 @@ impl Authors {
         } else {
             Author::Unknown
         }
+    }
+
+    pub(crate) fn restrict_to(&mut self, work: &[PathChange]) {
+        self.aiex = &self.aiex & &work.iter().map(|change| key(&change.path)).collect();
     }
 
     /// True when a change is known to be Aiex's.
@@ -130,7 +136,9 @@ impl Evidence<'_> {
         for path in self.writers.iter().flat_map(|it| &it.alone) {
             let unkept = first_left_out(objects, &mut sides, path)?;
             if authors.unkept.len() < UNKEPT_MAX {
-                authors.unkept.extend(unkept.map(key));
+                authors
+                    .unkept
+                    .extend(unkept.filter(|path| *path != Path::new(".git")).map(key));
             }
         }
         let [before, after] = sides.map(|side| side.store(objects));

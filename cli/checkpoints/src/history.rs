@@ -2,6 +2,7 @@
 
 use crate::authors::{Authors, Evidence};
 use crate::error::{AtPath as _, Error};
+use crate::git_moves::GitMove;
 use crate::ignored_files::Overwritten;
 use crate::object_store::{ObjectId, Objects};
 use crate::records;
@@ -56,6 +57,9 @@ pub struct Checkpoint {
     pub authors: Option<Authors>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reverts: Option<Reverts>,
+    /// What Git brought into the tree meanwhile.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub moves: Vec<GitMove>,
 }
 
 impl Checkpoint {
@@ -144,16 +148,31 @@ impl<'a> Checkpoints<'a> {
         let is_earlier_run =
             |it: &Checkpoint| it.call_id == begun.call_id && it.number < begun.number;
         if self.changes(before, after)?.is_empty()
+            && evidence.git.is_none()
             && (evidence.texts.is_empty() || self.list()?.iter().any(is_earlier_run))
         {
             return self.conclude(begun.number, sides, Authors::default().with(overwritten));
         }
-        let found = evidence.attribute(&mut self.objects, sides, true)?;
-        self.conclude(
-            begun.number,
-            [found.before, found.after],
-            found.authors.with(overwritten),
-        )
+        let mut found = evidence.attribute(&mut self.objects, sides, true)?;
+        let sides = [found.before, found.after];
+        let moves = evidence
+            .git
+            .map_or(Ok(Vec::new()), |report| self.replay(sides, report))?;
+        if !moves.is_empty() {
+            found
+                .authors
+                .restrict_to(&self.own_changes(sides, &moves)?.concat());
+            return self
+                .write(Checkpoint {
+                    before: found.before,
+                    after: Some(found.after),
+                    authors: Some(found.authors.with(overwritten)),
+                    moves,
+                    ..self.read(begun.number)?
+                })
+                .map(Some);
+        }
+        self.conclude(begun.number, sides, found.authors.with(overwritten))
     }
 
     /// Keeps the tree as it is; its changes are those since the checkpoint before.
@@ -288,6 +307,7 @@ impl<'a> Checkpoints<'a> {
             head: Head::of(&self.config.root),
             authors: None,
             reverts: None,
+            moves: Vec::new(),
         })
     }
 
@@ -317,7 +337,8 @@ impl<'a> Checkpoints<'a> {
         self.config.store.join(RECORDS).join(number.to_string())
     }
 
-    fn read(&self, number: u64) -> Result<Checkpoint, Error> {
+    /// The checkpoint with this number.
+    pub fn read(&self, number: u64) -> Result<Checkpoint, Error> {
         records::read(&self.record(number))
     }
 

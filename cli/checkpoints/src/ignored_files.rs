@@ -23,7 +23,7 @@ const WATCHED_MAX: usize = 100_000;
 /// A command's checkpoint, with the files that other checkpoints leave out.
 #[derive(Debug)]
 pub struct BegunCommand {
-    checkpoint: Checkpoint,
+    pub checkpoint: Checkpoint,
     watched: Vec<(PathBuf, Metadata)>,
     kept: BTreeSet<PathBuf>,
     /// The ignored ones.

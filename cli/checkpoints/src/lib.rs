@@ -4,10 +4,12 @@
 //! Blocking; processes that share a store take turns.
 
 mod authors;
+mod base_tree;
 mod deltas;
 mod described_change;
 mod draft;
 mod error;
+mod git_moves;
 mod history;
 mod ignored_files;
 mod object_store;
@@ -25,8 +27,10 @@ mod tests;
 mod tree;
 
 pub use authors::{Author, Authors, Evidence};
+pub use base_tree::{BaseTree, Blob, Overlay};
 pub use described_change::DescribedChange;
 pub use error::Error;
+pub use git_moves::{GitAction, GitEvent, GitMove, GitPatch, GitReport};
 pub use history::{Checkpoint, Checkpoints, Config};
 pub use ignored_files::{BegunCommand, Overwritten};
 pub use object_store::ObjectId;
@@ -34,6 +38,6 @@ pub use retention::Retention;
 pub use session_work::SessionWork;
 pub use take_back::{
     HeadMoved, Left, MergeConflict, MergeSide, Plan, Planned, Reason, Restored, Reverts,
-    TakeBackScope,
+    TakeBackScope, WorkStep, without_edits,
 };
 pub use tree::{PathChange, TreeEntry, named};

@@ -54,6 +54,10 @@ impl Retention {
             }
             reachable.directory(checkpoint.before)?;
             reachable.directory(checkpoint.tree())?;
+            let moved = checkpoint.moves.iter().flat_map(crate::GitMove::trees);
+            moved
+                .filter(|tree| objects.is_whole(*tree))
+                .try_for_each(|tree| reachable.directory(tree))?;
             if newer == 0 {
                 reachable.bytes = 0;
             }

@@ -114,6 +114,7 @@ impl Call {
             texts: &self.texts,
             accesses: &self.accesses,
             writers: None,
+            git: None,
         }
     }
 }

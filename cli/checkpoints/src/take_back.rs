@@ -1,15 +1,19 @@
 //! Undo, rewind and restore: a plan first, which says whose work goes and what stays, then that plan and no more.
 
 mod carry_out;
-mod decide;
+pub(crate) mod decide;
+mod lines;
 mod merge;
 mod new_names;
 mod plan;
 mod steps;
+mod work_base;
 
 pub use carry_out::Restored;
+pub use lines::without_edits;
 pub use merge::{MergeConflict, MergeSide};
 pub use plan::{HeadMoved, Left, Plan, Planned, Reason, Reverts};
+pub use work_base::WorkStep;
 
 use crate::authors::Author;
 use crate::draft::Draft;
@@ -27,7 +31,7 @@ use std::path::{Path, PathBuf};
 use steps::{AttributedStep, StepSource, alone};
 
 /// How much is taken back.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum TakeBackScope {
     /// What is known to be Aiex's work, merged into the present.
     Own,
@@ -35,6 +39,16 @@ pub enum TakeBackScope {
     AlsoUnknown,
     /// Every file becomes what it was before the first step.
     WholeTree,
+}
+
+impl TakeBackScope {
+    fn takes(self, author: Author) -> bool {
+        match self {
+            Self::Own => author == Author::Aiex,
+            Self::AlsoUnknown => author != Author::Others,
+            Self::WholeTree => true,
+        }
+    }
 }
 
 /// The steps of a plan with the tree as it is.
@@ -95,7 +109,9 @@ impl Checkpoints<'_> {
         let (Some(after), Some(authors)) = (checkpoint.after, &checkpoint.authors) else {
             return Ok(true);
         };
-        let changes = self.changes(checkpoint.before, after)?;
+        let changes = self
+            .own_changes([checkpoint.before, after], self.moves_of(checkpoint))?
+            .concat();
         Ok(changes
             .iter()
             .any(|it| !it.is_of_directory() && authors.of(&it.path) == Author::Unknown))
@@ -203,11 +219,9 @@ impl Checkpoints<'_> {
                 first.checkpoint.ok_or(Error::NoTree)?.before,
             )?
         } else {
-            let situation = self.situation(&sources, &all, None)?;
-            self.merged(&situation, |author| {
-                author == Author::Aiex
-                    || author == Author::Unknown && scope == TakeBackScope::AlsoUnknown
-            })?
+            let mut situation = self.situation(&sources, &all, None)?;
+            self.keep_resolutions(&mut situation.steps);
+            self.merged(&situation, |author| scope.takes(author))?
         };
         plan.head_moved = first.checkpoint.and_then(|it| self.head_moved(it));
         let call_ids = sources

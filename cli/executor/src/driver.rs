@@ -183,10 +183,7 @@ impl<F: Frontend> Driver<F> {
     /// Asks for the turn. A free request is told the situation here.
     pub async fn prompt(&mut self, mut prompt: Prompt) {
         if let Ok(Task::Ask { text, mut options }) = serde_json::from_str(&prompt.task_json) {
-            let tools = std::sync::Arc::clone(&self.host.executor);
-            options.situation = tokio::task::spawn_blocking(move || tools.situation())
-                .await
-                .unwrap_or_default();
+            self.complete(&mut options).await;
             self.progress.asked.1 = options.lasting();
             prompt.task_json = serde_json::json!(Task::Ask { text, options }).to_string();
         }
@@ -235,6 +232,7 @@ impl<F: Frontend> Driver<F> {
         match ended {
             Ok(Stop::InGoodOrder) => {
                 self.mark.remove();
+                self.tell_unchecked_work()?;
                 self.settle_radar().await?;
             }
             Ok(Stop::Abandoned) => {}
@@ -336,7 +334,7 @@ impl<F: Frontend> Driver<F> {
         changes: Vec<aiex_tools::FileChange>,
     ) -> Result<(), Error> {
         aiex_contract::background::WORKER.clone_into(&mut self.calls.own_name);
-        self.host.executor.note_session_changes(&changes);
+
         let known = crate::footprint::UnmergedChanges::of(&tree.root, &tree.exclude, changes)?;
         // all workers of a session have one footprint
         let config = Config {

@@ -60,15 +60,17 @@ impl UnmergedChanges {
             let refused = |it: aiex_tools::Error| {
                 Error::refused(ErrorCode::Conflict, it.to_string(), it.hint())
             };
-            all.commits = executor.unmerged_commits().map_err(refused)?.into();
-            let read =
-                executor.changes_since(all.commits.base.as_deref().unwrap_or("HEAD"), |path| {
+            all.commits = executor.git().unmerged_commits().map_err(refused)?.into();
+            let read = executor.git().changes_since(
+                all.commits.base.as_deref().unwrap_or("HEAD"),
+                |path| {
                     let counts = all.counts(path);
                     count += usize::from(counts);
                     of_other_types
                         .extend((!counts && all.is_included(path)).then(|| path.to_owned()));
                     counts && count <= FOOTPRINT_FILES_MAX
-                });
+                },
+            );
             let (changes, others) = read.map_err(refused)?;
             check_size(count, 0)?;
             all.skipped.extend(others.into_iter().chain(of_other_types));

@@ -17,11 +17,27 @@ pub struct ProjectGrants {
 
 impl ProjectGrants {
     pub fn read(state: &ProjectState) -> Self {
-        state.read(FILE).unwrap_or_default()
+        let mut known: Self = state.read(FILE).unwrap_or_default();
+        // a worktree has answers of its own only from before 0.5.0, and they come first
+        let shared = state
+            .main_checkout()
+            .map(|(_, main)| Self::read(main))
+            .unwrap_or_default();
+        let has_prefix = known.granted.iter().any(is_prefix);
+        known.granted.extend(
+            (&shared.granted - &known.declined)
+                .into_iter()
+                .filter(|grant| !(has_prefix && is_prefix(grant))),
+        );
+        known.declined.extend(&shared.declined - &known.granted);
+        known
     }
 
     /// Ends a yes or a no: the person is asked again when a check needs it.
     pub fn forget(state: &ProjectState, grants: &[Grant]) -> Result<(), Error> {
+        if let Some((_, main)) = state.main_checkout() {
+            Self::forget(main, grants)?;
+        }
         state.update(FILE, |known: &mut Self| {
             known.granted.retain(|it| !grants.contains(it));
             known.declined.retain(|it| !grants.contains(it));
@@ -31,7 +47,17 @@ impl ProjectGrants {
 
     /// Keeps a yes or a no. A prefix replaces the one before.
     pub fn decide(state: &ProjectState, grants: &[Grant], is_granted: bool) -> Result<(), Error> {
-        let is_prefix = |grant: &Grant| matches!(grant, Grant::Prefix(_));
+        if let Some((_, main)) = state.main_checkout() {
+            let replaced = Self::read(state)
+                .granted
+                .into_iter()
+                .filter(|old| is_prefix(old) && grants.iter().any(is_prefix));
+            Self::forget(
+                state,
+                &Vec::from_iter(replaced.chain(grants.iter().cloned())),
+            )?;
+            return Self::decide(main, grants, is_granted);
+        }
         state.update(FILE, |known: &mut Self| {
             for grant in grants {
                 known
@@ -48,6 +74,10 @@ impl ProjectGrants {
             Ok(())
         })
     }
+}
+
+const fn is_prefix(grant: &Grant) -> bool {
+    matches!(grant, Grant::Prefix(_))
 }
 
 #[cfg(test)]

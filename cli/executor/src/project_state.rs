@@ -19,6 +19,8 @@ const DECISIONS_BYTES_MAX: u64 = 1 << 20;
 #[derive(Debug, Clone)]
 pub struct ProjectState {
     dir: PathBuf,
+    /// Of a worktree: the root and the state of the main checkout.
+    main: Option<Box<(PathBuf, ProjectState)>>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -35,7 +37,21 @@ impl ProjectState {
         create_private_dir(dir)?;
         Ok(Self {
             dir: dir.to_owned(),
+            main: None,
         })
+    }
+
+    /// The same for a worktree, which shares grants and test maps with the main checkout.
+    #[must_use]
+    pub fn sharing_with(self, root: PathBuf, state: Self) -> Self {
+        Self {
+            main: Some(Box::new((root, state))),
+            ..self
+        }
+    }
+
+    pub(crate) fn main_checkout(&self) -> Option<&(PathBuf, Self)> {
+        self.main.as_deref()
     }
 
     /// Where the executor keeps its ledger.

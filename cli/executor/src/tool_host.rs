@@ -3,7 +3,6 @@
 //! The thread ends when the host is dropped and its call is done. Whoever leaves earlier says so with
 //! [`ToolHost::cancel`] and waits for the calls that run: their files are then put back, or their outcome is known.
 
-mod checkpointing;
 mod executor_location;
 mod grant_offer;
 mod parallel_reads;
@@ -121,10 +120,13 @@ impl ToolHost {
         let location = place.clone();
         let work = move || {
             let (servers, warms_up) = (crate::mcp_servers::Connections::of(&place), place.warms_up);
-            let checkpoints = place.checkpoints.clone().map(|(config, retention)| {
-                checkpointing::prune_in_background(config.clone(), retention);
-                config
-            });
+            if let Some((store, retention)) = place.checkpoints.clone() {
+                // it ends by itself, or with the program
+                std::thread::spawn(move || {
+                    aiex_checkpoints::Checkpoints::open(&store, crate::now_unix_ms())?
+                        .prune(retention)
+                });
+            }
             let tell = move |line: &str| drop(tell_progress.send_replace(line.to_owned()));
             let state = place.state.clone();
             let executor = match open(place) {
@@ -145,7 +147,7 @@ impl ToolHost {
             if warms_up {
                 servers.start_early(&executor);
             }
-            let mut workbench = Workbench::new(Arc::clone(&executor), servers, checkpoints);
+            let mut workbench = Workbench::new(Arc::clone(&executor), servers);
             serve(&queue, &mut workbench, &executor, &answers);
             // a VM may still be starting
             executor.cancellation().cancel();
@@ -219,11 +221,11 @@ impl ToolHost {
     /// Verifies changes that are in the tree already; offers come as for [`ToolHost::checkup`].
     pub fn verify(
         &self,
-        changes: Vec<aiex_tools::FileChange>,
+
         requested: aiex_tools::Requested,
     ) -> Result<oneshot::Receiver<aiex_tools::Result<aiex_tools::Verdict>>, Error> {
         let (answer, answered) = oneshot::channel();
-        self.ask(HostRequest::Verify(changes, requested, answer))
+        self.ask(HostRequest::Verify(requested, answer))
             .map(|()| answered)
     }
 

@@ -2,7 +2,10 @@
 
 mod replies;
 
-use aiex_contract::{AskOptions, Event, Obstacle, StopReason, TurnEnd, Usage, Verdict, text_of};
+use aiex_contract::StepStatus;
+use aiex_contract::{
+    AskOptions, Event, Obstacle, StopReason, TurnEnd, Usage, Verdict, VerdictOutcome, text_of,
+};
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::RunTests;
 pub use replies::Replies;
@@ -37,6 +40,8 @@ pub struct Progress {
     allows_unchecked: bool,
     /// The turn's last check was denied, or ended without a verdict.
     lacks_last_check: bool,
+    /// The node was asked for a last check, and no verdict has come since.
+    pub(crate) awaits_check: bool,
     /// Verdicts as they were given here: a node of 0.2.0 drops their obstacles.
     own_verdicts: HashMap<String, Verdict>,
     /// Why `run_tests` could not run, if that was the last call.
@@ -125,6 +130,7 @@ impl Progress {
             only_shown: false,
             allows_unchecked: false,
             lacks_last_check: false,
+            awaits_check: false,
             own_verdicts: HashMap::new(),
             unrun_tests: None,
             replies: Replies::default(),
@@ -164,6 +170,7 @@ impl Progress {
                 *self = Self {
                     turn: Some(*turn),
                     allows_unchecked: self.allows_unchecked,
+                    awaits_check: self.awaits_check && self.turn.is_none(),
                     ..Self::new(self.follow.clone())
                 };
                 self.report.turn = *turn;
@@ -226,6 +233,7 @@ impl Progress {
                 self.note_last_check(call_id, status == "ok" || verdict.is_some());
                 self.report.tool_calls += 1;
                 self.report.note_changes(changes);
+                self.awaits_check |= *verdict == Some(Verdict::POSTPONED);
                 let verdict = self
                     .own_verdicts
                     .remove(call_id)
@@ -235,12 +243,11 @@ impl Progress {
                     .is_some_and(|call| call.name == RunTests::NAME)
                 {
                     self.unrun_tests = verdict.and_then(|it| it.obstacle().cloned());
-                } else if verdict.as_ref().is_some_and(|it| {
-                    is_about_elixir(it)
-                        || !it.passed()
-                        || it.obstacle().is_some()
-                        || self.report.verdict.as_ref().is_none_or(|last| !last.warm)
-                }) {
+                } else if verdict
+                    .as_ref()
+                    .is_some_and(|given| *given != Verdict::POSTPONED)
+                {
+                    self.awaits_check = false;
                     self.report.verdict = verdict;
                 }
             }
@@ -329,15 +336,33 @@ impl Progress {
             verdict
                 .steps
                 .iter()
-                .any(|it| it.name == **command && it.status == "passed")
+                .any(|it| it.name == **command && it.status == StepStatus::Passed)
         };
         let command = self
             .asked
             .1
             .must_pass
             .iter()
-            .find(|it| verdict.passed() && !has_passed(it))?;
+            .find(|it| !verdict.has_failed() && !has_passed(it))?;
         Some(verdict.obstacle().cloned().unwrap_or_else(|| Obstacle { cause: format!("`{command}` was not run"), remedy: "--must-pass needs a model, a node of 0.4.0 or later, and a policy that allows the command".to_owned() }))
+    }
+
+    /// That of the last verdict, unless a later one is missing.
+    fn outcome(&self) -> VerdictOutcome {
+        match self
+            .report
+            .verdict
+            .as_ref()
+            .map_or(VerdictOutcome::NothingToCheck, Verdict::outcome)
+        {
+            outcome @ (VerdictOutcome::Failed | VerdictOutcome::Unchecked(_)) => outcome,
+            _ if self.lacks_last_check => VerdictOutcome::Unchecked(Obstacle {
+                cause: "the turn's last check was denied or could not run".to_owned(),
+                remedy: "run mix test yourself".to_owned(),
+            }),
+            _ if self.awaits_check => Verdict::POSTPONED.outcome(),
+            outcome @ (VerdictOutcome::Passed | VerdictOutcome::NothingToCheck) => outcome,
+        }
     }
 
     /// Set when the turn's end is that something could not be checked.
@@ -350,15 +375,9 @@ impl Progress {
                 Some(obstacle)
             }
             Some(TurnEnd::Completed) if !self.denied && !self.allows_unchecked => {
-                let verdict = self.report.verdict.as_ref();
-                let obstacle = verdict.and_then(Verdict::unfinished).or_else(|| {
-                    (self.lacks_last_check && verdict.is_none_or(Verdict::passed)).then(|| {
-                        Obstacle {
-                            cause: "the turn's last check was denied or could not run".to_owned(),
-                            remedy: "run mix test yourself".to_owned(),
-                        }
-                    })
-                })?;
+                let VerdictOutcome::Unchecked(obstacle) = self.outcome() else {
+                    return None;
+                };
                 let otherwise = if self.report.changed_files.is_empty() {
                     "with --allow-unchecked the change is made without a check"
                 } else {
@@ -379,7 +398,7 @@ impl Progress {
         if let Some(obstacle) = self.not_checked() {
             return Ending::NotChecked(obstacle);
         }
-        let verified = self.report.verdict.as_ref().is_none_or(Verdict::passed);
+        let verified = self.outcome() != VerdictOutcome::Failed;
         match &self.end {
             Some(TurnEnd::Completed) if self.denied => Ending::Denied,
             Some(TurnEnd::Completed) if !verified => Ending::VerificationFailed,
@@ -418,13 +437,6 @@ fn turn_of(event: &Event) -> Option<u32> {
         | Event::ToolsOffered { .. }
         | Event::NoteAdded { .. } => None,
     }
-}
-
-/// False for a verdict in which at most the project's own checks ran.
-pub fn is_about_elixir(verdict: &Verdict) -> bool {
-    verdict.steps.iter().any(|it| {
-        ["parse", "format", "compile", "tests"].contains(&&*it.name) && it.status != "skipped"
-    })
 }
 
 #[cfg(test)]

@@ -92,7 +92,7 @@ impl ForkOutcome {
                 } => {
                     fork.tool_calls += 1;
                     if let Some(verdict) = verdict {
-                        fork.verified = verdict.obstacle().is_none().then(|| verdict.passed());
+                        fork.verified = verdict.obstacle().is_none().then(|| !verdict.has_failed());
                     }
                     for change in changes {
                         let whole = fork

@@ -16,7 +16,7 @@ use crate::turn::check_project;
 use aiex_contract::Event;
 use aiex_executor::tool_host;
 use aiex_proto::code::ErrorCode;
-use aiex_tools::{Baseline, FileChange, Requested};
+use aiex_tools::{BaseTree, FileChange};
 use report::ChangesReport;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -27,6 +27,7 @@ struct Reviewed {
     scope: String,
     changes: Vec<FileChange>,
     not_text: Vec<String>,
+    base: BaseTree,
 }
 
 pub(super) fn run(invocation: &Invocation, args: &ReviewChanges) -> Result<Exit, Error> {
@@ -45,7 +46,7 @@ pub(super) fn run(invocation: &Invocation, args: &ReviewChanges) -> Result<Exit,
         present.unwrap_or_default()
     };
     let mut report = ChangesReport::new(&reviewed, &present);
-    if !reviewed.changes.is_empty() {
+    if !reviewed.changes.is_empty() || !reviewed.not_text.is_empty() {
         if args.no_tests {
             report.not_done.push("no tests were run".to_owned());
         } else {
@@ -54,25 +55,15 @@ pub(super) fn run(invocation: &Invocation, args: &ReviewChanges) -> Result<Exit,
                 &workplace,
                 &reviewed.changes,
                 &present,
-                Requested {
-                    baseline: if args.is_of_session() {
-                        Baseline::Unknown
-                    } else {
-                        Baseline::Commit
-                    },
-                    other_paths: reviewed.not_text.clone(),
-                    ..Requested::default()
-                },
+                reviewed.base.clone(),
                 &mut report,
             )?;
         }
-        if !args.no_model {
+        if !args.no_model && !reviewed.changes.is_empty() {
             remarks::ask(invocation, args, &reviewed, &mut report)?;
         }
     }
-    if reviewed.changes.is_empty() && !reviewed.not_text.is_empty() {
-        report.not_done.push("no tests were run".to_owned());
-    }
+
     output.rest();
     output.either(&report, |theme| {
         if args.markdown {
@@ -93,8 +84,11 @@ fn of_git(
     since: Option<&str>,
 ) -> Result<Reviewed, Error> {
     let executor = tool_host::open(invocation.tools_place(workplace, &invocation.settings(None)?))?;
-    let (changes, not_text) = executor
-        .changes_since(since.unwrap_or("HEAD"), |_| true)
+    let git = executor.git();
+    let revision = since.unwrap_or("HEAD");
+    let ((changes, not_text), base) = git
+        .changes_since(revision, |_| true)
+        .and_then(|changes| Ok((changes, git.base_since(revision)?)))
         .map_err(|error| {
             let hint = match error {
                 aiex_tools::Error::NoRepository => {
@@ -114,6 +108,7 @@ fn of_git(
         ),
         changes,
         not_text,
+        base,
     })
 }
 
@@ -151,26 +146,59 @@ fn of_session(
             "see: aiex show session",
         ));
     }
-    let mut files: BTreeMap<String, FileChange> = BTreeMap::new();
-    for (_, event) in &events {
-        if let Event::ToolCallFinished { turn, changes, .. } = event
-            && only.is_none_or(|only| only == *turn)
-        {
-            for change in changes.iter().map(aiex_contract::FileChange::shown) {
-                let after = change.after.clone();
-                files.entry(change.path.clone()).or_insert(change).after = after;
-            }
-        }
-    }
+    let changes = texts_of(&events, only);
+    let work = aiex_checkpoints::SessionWork::of(events.iter().map(|(_, event)| event));
+    let base =
+        super::checkpoints::with_store(invocation, |store| Ok(store.base_of_turns(&work, only)?));
+    // a home directory and a very large project have no checkpoints
+    let base = base.unwrap_or_else(|_| BaseTree {
+        is_whole: false,
+        ..BaseTree::before(&changes)
+    });
+    let own = base
+        .without_work
+        .first()
+        .into_iter()
+        .flat_map(|tree| tree.keys());
+    let not_text = own
+        .filter(|path| changes.iter().all(|change| change.path != **path))
+        .cloned()
+        .collect();
     Ok(Reviewed {
         scope: only.map_or_else(
             || "of the session".to_owned(),
             |turn| format!("of turn {turn}"),
         ),
-        changes: files
-            .into_values()
-            .filter(|it| it.before != it.after)
-            .collect(),
-        not_text: Vec::new(),
+        changes,
+        not_text,
+        base,
     })
+}
+
+/// Each file as the work left it, and without the work. What others wrote in between is on both sides.
+fn texts_of(events: &[(u64, Event)], only: Option<u32>) -> Vec<FileChange> {
+    let mut files: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    for (_, event) in events {
+        if let Event::ToolCallFinished { turn, changes, .. } = event
+            && only.is_none_or(|only| only == *turn)
+        {
+            for change in changes.iter().map(aiex_contract::FileChange::shown) {
+                files
+                    .entry(change.path)
+                    .or_default()
+                    .push([change.before, change.after]);
+            }
+        }
+    }
+    let changes = files.into_iter().map(|(path, edits)| {
+        let after = edits.last().and_then(|[_, after]| after.clone());
+        FileChange {
+            path,
+            before: aiex_checkpoints::without_edits(&edits, after.clone()),
+            after,
+        }
+    });
+    changes
+        .filter(|change| change.before != change.after)
+        .collect()
 }

@@ -260,18 +260,16 @@ fn verify(
     step: Option<&Checkpoint>,
 ) -> Result<Option<Verdict>, Error> {
     let Some(step) = step else { return Ok(None) };
-    let texts = with_store(invocation, |store| {
-        Ok(store.changed_texts(step.before, step.tree())?)
-    })?;
+    let base = with_store(invocation, |store| Ok(store.base_at(step.before)?))?;
     if let Some(reason) = workplace
         .limits()
         .refusal(aiex_tool_calls::Verify::NAME)
-        .or_else(|| texts.is_empty().then(|| "no text file changed".to_owned()))
+        .or_else(|| base.is_working_tree().then(|| "no file changed".to_owned()))
     {
         invocation.output.note(&format!("not verified: {reason}"));
         return Ok(None);
     }
-    let verdict = verdict(invocation, workplace, &texts, Default::default())?;
+    let verdict = verdict(invocation, workplace, base)?;
     invocation
         .output
         .note(&ladder(&verdict, invocation.output.side_theme));
@@ -305,7 +303,7 @@ fn conclude(
                 "continue with: aiex ask --continue TEXT",
             )
         }
-        _ if verdict.is_some_and(|it| !it.passed()) => Error::refused(
+        _ if verdict.is_some_and(|it| it.has_failed()) => Error::refused(
             ErrorCode::VerificationFailed,
             "the merged files do not pass verification, and were kept",
             "ask the model to fix the files with: aiex ask --continue TEXT",

@@ -9,10 +9,10 @@ use crate::present::{plan::one_line, verification_line::ladder};
 use crate::runtime::to_end;
 use crate::single_calls::with_offers;
 use crate::theme::Theme;
-use aiex_contract::{ErrorCode, Verdict};
+use aiex_contract::{ErrorCode, Verdict, VerdictOutcome};
 use aiex_executor::tool_host::ToolHost;
 use aiex_tool_calls::Verify;
-use aiex_tools::{Baseline, Requested};
+use aiex_tools::{Purpose, Requested};
 use serde::Serialize;
 use std::time::{Duration, Instant};
 
@@ -64,12 +64,9 @@ async fn verify(
     let output = &invocation.output;
     loop {
         let seen = host.executor.file_hashes();
-        let projects = seen
-            .keys()
-            .filter(|it| args.all && std::path::Path::new(it).ends_with("mix.exs"));
-        // those in fixtures and examples are no part of the suite
-        let projects = projects.filter(|it| *it == "mix.exs" || !seen.contains_key("mix.exs"));
-        let report = once(invocation, host, args, projects.cloned().collect()).await?;
+        let projects =
+            aiex_tools::suite_projects(seen.keys().map(String::as_str).filter(|_| args.all));
+        let report = once(invocation, host, args, projects).await?;
         output.rest();
         if !report.partly_staged.is_empty() {
             output.warn(&printable(&format!("the staged version of {} differs from the working tree, and was not verified; use `git add`, or `git stash --keep-index`", report.partly_staged.join(", "))));
@@ -104,9 +101,10 @@ async fn once(
     projects: Vec<String>,
 ) -> Result<VerifiedChanges, Error> {
     invocation.output.progress("reading the changes");
-    let (changes, mut other_paths) = match host
+    let base = match host
         .executor
-        .changes_since(args.since.as_deref().unwrap_or("HEAD"), |_| true)
+        .git()
+        .base_since(args.since.as_deref().unwrap_or("HEAD"))
     {
         Err(aiex_tools::Error::NoRepository) if args.all => Default::default(),
         found => found.map_err(|error| {
@@ -125,12 +123,7 @@ async fn once(
             || "that are not committed".to_owned(),
             |it| format!("since {it}"),
         ),
-        files: changes
-            .iter()
-            .map(|it| &it.path)
-            .chain(&other_paths)
-            .cloned()
-            .collect(),
+        files: base.paths().cloned().collect(),
         verdict: None,
         partly_staged: partly_staged(host)?,
     };
@@ -142,16 +135,15 @@ async fn once(
         ));
     }
     if args.all || !report.files.is_empty() {
-        other_paths.extend(projects);
-        let answered = host.verify(
-            changes,
-            Requested {
-                baseline: Baseline::Commit,
-                all_tests: args.all,
-                other_paths,
-                in_place: true,
-            },
-        )?;
+        let purpose = if args.all {
+            Purpose::WholeSuite
+        } else {
+            Purpose::Request
+        };
+        let answered = host.verify(Requested {
+            paths: projects,
+            ..Requested::new(purpose, base)
+        })?;
         let verdict = with_offers(host, invocation, answered).await?;
         report.verdict = Some(
             verdict.map_err(|it| Error::refused(ErrorCode::Internal, it.to_string(), it.hint()))?,
@@ -161,7 +153,7 @@ async fn once(
 }
 
 fn partly_staged(host: &ToolHost) -> Result<Vec<String>, Error> {
-    match host.executor.partly_staged() {
+    match host.executor.git().partly_staged() {
         Err(aiex_tools::Error::NoRepository) => Ok(Vec::new()),
         found => found.map_err(|it| Error::refused(ErrorCode::Internal, it.to_string(), it.hint())),
     }
@@ -171,19 +163,13 @@ impl VerifiedChanges {
     fn exit(&self) -> Exit {
         let verdict = &self.verdict.clone().unwrap_or_default();
         let is_only_staged = self.partly_staged.iter().any(|it| !self.files.contains(it));
-        let is_compiled = verdict
-            .steps
-            .iter()
-            .any(|it| it.name == "compile" && it.status == "passed");
-        if !verdict.passed() {
-            Exit::VerificationFailed
-        } else if verdict.obstacle().is_some()
-            || is_only_staged
-            || aiex_executor::is_about_elixir(verdict) && !is_compiled
-        {
-            Exit::NotChecked
-        } else {
-            Exit::Done
+        match verdict.outcome() {
+            VerdictOutcome::Passed | VerdictOutcome::NothingToCheck if is_only_staged => {
+                Exit::NotChecked
+            }
+            // Elixir sources that belong to no Mix project
+            VerdictOutcome::NothingToCheck if verdict.applies() => Exit::NotChecked,
+            outcome => Exit::from(&outcome),
         }
     }
 
@@ -201,7 +187,7 @@ impl VerifiedChanges {
         });
         if !given.applies() {
             return format!(
-                "{heading}\n  none of them is compiled or known to be read by a test, so nothing was verified"
+                "{heading}\n  none of them belongs to a Mix project, so nothing was verified"
             );
         }
         let remedy = given

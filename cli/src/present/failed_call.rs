@@ -12,7 +12,7 @@ const TESTS_SHOWN: usize = 5;
 
 /// How it ended in a word or two, and the text that explains it.
 pub(crate) fn explained(tool: &str, output: &str, verdict: Option<&Verdict>) -> (String, String) {
-    let told_below = verdict.is_some_and(|verdict| !verdict.passed());
+    let told_below = verdict.is_some_and(|verdict| verdict.has_failed());
     match PutBack::read(output) {
         Some(PutBack::Done(_)) if told_below => return ("put back".to_owned(), String::new()),
         Some(PutBack::Done(reason)) => {
@@ -103,24 +103,28 @@ mod tests {
 
     #[test]
     fn what_was_put_back_is_explained_once() {
-        let verdict = |status: &str| Verdict {
+        let verdict = |status| Verdict {
             warm: false,
             steps: vec![VerdictStep {
                 obstacle: None,
                 tests: None,
                 name: "compile".into(),
-                status: status.into(),
+                status,
                 detail: String::new(),
                 duration_ms: 1,
             }],
         };
         let output = "put back: the verification failed at compile: no\nparse passed\n";
-        let told = explained("edit_files", output, Some(&verdict("failed")));
+        let told = explained(
+            "edit_files",
+            output,
+            Some(&verdict(aiex_contract::StepStatus::Failed)),
+        );
         assert_eq!(told, ("put back".to_owned(), String::new()));
         let told = explained(
             "edit_files",
             "put back: it was cancelled\n",
-            Some(&verdict("skipped")),
+            Some(&verdict(aiex_contract::StepStatus::Skipped)),
         );
         assert_eq!(told.0, "put back, it was cancelled");
     }

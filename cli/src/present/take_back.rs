@@ -144,6 +144,15 @@ impl PlanView {
                 self.offer
             ));
         }
+        if self
+            .changes
+            .iter()
+            .any(|change| change.diff.path.ends_with("mix.lock"))
+        {
+            lines.push(
+                "mix.lock changes, and deps does not; afterwards run: mix deps.get".to_owned(),
+            );
+        }
         if let Some(HeadMoved { from, to }) = &self.head_moved {
             let takes_others = self
                 .changes

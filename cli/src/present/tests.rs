@@ -4,6 +4,7 @@ use super::table::{bytes, duration, pairs, table, time};
 use super::transcript::{event_list, transcript};
 use super::{diff, preview, verification_line};
 use crate::theme::Theme;
+use aiex_contract::StepStatus;
 use aiex_contract::{Content, FileChange, Verdict, VerdictStep};
 use aiex_proto::v1::SessionEvent;
 use jiff::tz::TimeZone;
@@ -24,22 +25,22 @@ fn event(seq: u64, payload: serde_json::Value) -> SessionEvent {
 }
 
 fn ladder() -> Verdict {
-    let step = |name: &str, status: &str, detail: &str| VerdictStep {
+    let step = |name: &str, status, detail: &str| VerdictStep {
         obstacle: None,
         tests: None,
         name: name.into(),
-        status: status.into(),
+        status,
         detail: detail.into(),
         duration_ms: 1,
     };
     Verdict {
         warm: false,
         steps: vec![
-            step("parse", "passed", ""),
-            step("format", "skipped", "mix was not found"),
+            step("parse", StepStatus::Passed, ""),
+            step("format", StepStatus::Skipped, "mix was not found"),
             step(
                 "compile",
-                "failed",
+                StepStatus::Failed,
                 "lib/a.ex:3: undefined function b/0\nerror",
             ),
         ],
@@ -117,7 +118,7 @@ fn a_passed_step_tells_what_it_found_and_left_out() {
         obstacle: None,
         tests: None,
         name: name.into(),
-        status: "passed".into(),
+        status: StepStatus::Passed,
         detail: detail.into(),
         duration_ms: 1,
     };

@@ -2,6 +2,7 @@
 
 use crate::output::printable;
 use crate::theme::Theme;
+use aiex_contract::StepStatus;
 use aiex_contract::Verdict;
 
 /// Lines of a failed step that are shown.
@@ -9,10 +10,12 @@ const DETAIL_LINES_SHOWN: usize = 15;
 
 /// `parse ✓  format ✓  compile ✗  tests skipped`, then the diagnostics of what failed, new warnings, and what was skipped and why.
 pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
-    let step = |step: &aiex_contract::VerdictStep| match step.status.as_str() {
-        "passed" if step.passed_with_warnings() => theme.warning(&format!("{} !", step.name)),
-        "passed" => format!("{} {}", step.name, theme.good("✓")),
-        "failed" => format!("{} {}", step.name, theme.bad("✗")),
+    let step = |step: &aiex_contract::VerdictStep| match step.status {
+        StepStatus::Passed if step.passed_with_warnings() => {
+            theme.warning(&format!("{} !", step.name))
+        }
+        StepStatus::Passed => format!("{} {}", step.name, theme.good("✓")),
+        StepStatus::Failed => format!("{} {}", step.name, theme.bad("✗")),
         _ if step.obstacle.is_some() => theme.warning(&format!("{} not checked", step.name)),
         _ => theme.faint(&format!("{} skipped", step.name)),
     };
@@ -21,14 +24,15 @@ pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
     for step in verdict.steps.iter().filter(|step| step.obstacle.is_none()) {
         let detail = printable(&step.detail);
         // its lines follow those of the tests
-        let detail = if step.name == aiex_contract::MIGRATIONS_STEP && step.status != "skipped" {
-            format!("{}: {detail}", step.name)
-        } else {
-            detail.to_string()
-        };
+        let detail =
+            if step.name == aiex_contract::MIGRATIONS_STEP && step.status != StepStatus::Skipped {
+                format!("{}: {detail}", step.name)
+            } else {
+                detail.to_string()
+            };
         let mut said = detail.lines();
-        match step.status.as_str() {
-            status if status != "skipped" || step.tests.is_some() => {
+        match step.status {
+            status if status != StepStatus::Skipped || step.tests.is_some() => {
                 let names = step.tests.as_ref().map_or(0, |it| it.counted().count() + 1);
                 let limit = if step.name == aiex_contract::MIGRATIONS_STEP {
                     usize::MAX

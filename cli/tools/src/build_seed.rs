@@ -37,6 +37,8 @@ pub(crate) struct BuildSeed {
     /// The build to start from.
     pub(crate) seed: Option<PathBuf>,
     pub(crate) dependencies: Option<PathBuf>,
+    /// The same project in the main checkout, if this is a worktree. Links into it are led into this one.
+    pub(crate) main_project: Option<PathBuf>,
     /// The text of `mix.lock`.
     pub(crate) lock: String,
     /// Takes the project's own applications, too.
@@ -54,7 +56,7 @@ impl BuildSeed {
         let is_first = known.is_none();
         let known: BuildRecord = known.unwrap_or_default();
         let ours = names(&self.build.join("lib"));
-        let uses = |name: &str, other: &str| self.uses(name, other);
+        let uses = |name: &str, other: &str| uses(&self.build, name, other);
         let plan = ReseedPlan::new(&known, &self.observe(), &ours, is_first, uses);
         let has_changed = is_first || plan.record != known;
         let seeds = self.seed.iter().flat_map(|seed| names(&seed.join("lib")));
@@ -105,14 +107,6 @@ impl BuildSeed {
         lines.into_iter().map(observed).collect()
     }
 
-    /// Says whether an application of our build names another one.
-    fn uses(&self, name: &str, other: &str) -> bool {
-        let path = WorkspacePath::parse(&format!("lib/{name}/ebin/{name}.app"));
-        let file = path.and_then(|path| Root::open(&self.build, false)?.read_text(&path));
-        let is_apart = |c: char| !c.is_alphanumeric() && c != '_';
-        file.is_ok_and(|it| it.content.split(is_apart).any(|word| word == other))
-    }
-
     /// Whole applications come and go by a rename, so an interruption leaves none half there.
     fn exchange(&self, removed: &[String], taken: &[String]) -> Result<()> {
         let failed = |error: io::Error| Error::io("reusing the project's existing build", error);
@@ -135,6 +129,12 @@ impl BuildSeed {
             if link.is_absolute() || target.starts_with(seed.location()) {
                 return link;
             }
+            let in_main = self
+                .main_project
+                .as_ref()
+                .filter(|_| !target.starts_with(&self.project))
+                .and_then(|main| target.strip_prefix(main).ok());
+            let target = in_main.map_or(target.clone(), |inner| self.project.join(inner));
             relative_link(&self.build.join(path.as_str()), &target)
         };
         for name in taken {
@@ -154,6 +154,58 @@ impl BuildSeed {
         }
         Ok(())
     }
+}
+
+/// Says whether an application of a build names another one.
+pub(crate) fn uses(build: &Path, name: &str, other: &str) -> bool {
+    let path = WorkspacePath::parse(&format!("lib/{name}/ebin/{name}.app"));
+    let file = path.and_then(|path| Root::open(build, false)?.read_text(&path));
+    let is_apart = |c: char| !c.is_alphanumeric() && c != '_';
+    file.is_ok_and(|it| it.content.split(is_apart).any(|word| word == other))
+}
+
+/// What Hex or Git has noted of each dependency in a directory.
+pub(crate) fn fetched_versions(directory: &Path) -> BTreeMap<String, String> {
+    let root = Root::open(directory, false).ok();
+    let version = |name: String| {
+        let mut hasher = blake3::Hasher::new();
+        for file in VERSION_FILES.iter().filter_map(|file| {
+            root.as_ref()?
+                .open_file(&WorkspacePath::root().child(&name).child(file))
+                .ok()
+        }) {
+            hasher.update_reader(File::from(file)).ok();
+        }
+        (name, hasher.finalize().to_string())
+    };
+    names(directory).into_iter().map(version).collect()
+}
+
+/// True when a build of ours has followed the dependencies that a project has now.
+pub(crate) fn is_built_from(build: &Path, project: &Path) -> bool {
+    let known = fs::read(build.with_extension("json"))
+        .ok()
+        .and_then(|bytes| serde_json::from_slice::<BuildRecord>(&bytes).ok());
+    let unseeded = BuildSeed {
+        build: build.to_owned(),
+        project: project.to_owned(),
+        seed: None,
+        dependencies: Some(project.join("deps")),
+        main_project: None,
+        lock: fs::read_to_string(project.join("mix.lock")).unwrap_or_default(),
+        is_whole: false,
+    };
+    known.is_some_and(|known| {
+        ReseedPlan::new(
+            &known,
+            &unseeded.observe(),
+            &names(&build.join("lib")),
+            false,
+            |_, _| false,
+        )
+        .removed
+        .is_empty()
+    })
 }
 
 fn source_signature(dependency: &Path) -> String {

@@ -41,3 +41,9 @@ pub(crate) fn unique_name() -> String {
     let moment = format!("{} {number} {:?}", std::process::id(), today());
     crate::digest::content_hash(&moment)[..24].to_owned()
 }
+
+/// Milliseconds since 1970.
+pub(crate) fn today_ms() -> i64 {
+    let since = today().duration_since(UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(since.as_millis()).unwrap_or_default()
+}

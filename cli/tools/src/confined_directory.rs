@@ -241,6 +241,14 @@ impl Root {
         fs::fsync(&directory).map_err(failed)
     }
 
+    /// What a symbolic link holds; `None` for anything else.
+    pub(crate) fn read_link(&self, path: &WorkspacePath) -> Option<PathBuf> {
+        let target = self.at_last_name(path, |directory, name| {
+            fs::readlinkat(directory, name, Vec::new())
+        });
+        Some(target.ok()?.into_string().ok()?.into())
+    }
+
     /// Makes a symbolic link, unless something has that name.
     pub(crate) fn link(&self, path: &WorkspacePath, target: &Path) -> Result<()> {
         let (parent, name) = path.split_last().unwrap_or((WorkspacePath::root(), "."));

@@ -4,6 +4,7 @@
 //! executors of one project, in one process or more, may share a state directory.
 
 mod apply;
+mod checkpointing;
 mod code_graph;
 mod commands;
 mod compact_edits;
@@ -19,6 +20,7 @@ mod private_files;
 mod read_list_search;
 mod restricted;
 mod seen_versions;
+mod session_base;
 mod session_record;
 
 use std::{
@@ -42,14 +44,13 @@ use crate::{
     file_rules::FileRules,
     ledger::{CallKey, CallRecord, Intent, Ledger},
     lock::Lock,
-    path::WorkspacePath,
     policy::Policy,
     sandbox::{Finished, Job, Sandbox, SandboxSite, Tier},
     toolchain::Toolchain,
 };
-use aiex_verification::{output_sanitizing::bounded, warnings::CompilerWarning};
+use aiex_verification::output_sanitizing::bounded;
 pub(crate) use commands::EvaluationVm;
-pub use commands::{Baseline, CheckupLine, Hook, HookEvent, HookReport, Requested, ServerLaunch};
+pub use commands::{CheckupLine, Hook, HookEvent, HookReport, ProjectGit, Requested, ServerLaunch};
 use commands::{Copy, ProjectVm, TrialVm, TurnMemory, check};
 use outcome_builder::OutcomeBuilder;
 pub use prepared_call::{PreparedCall, planned_changes};
@@ -116,11 +117,11 @@ pub struct Executor {
     formatted: Arc<Mutex<HashMap<String, bool>>>,
     cancellation: Cancellation,
     progress: Arc<dyn Fn(&str) + Send + Sync>,
-    /// Warnings for which the last change of a project was refused, while they last.
-    refused: Arc<Mutex<BTreeMap<WorkspacePath, Vec<CompilerWarning>>>>,
+
     memory: Arc<Mutex<TurnMemory>>,
     read_files: Arc<Mutex<ReadFiles>>,
-    requested: Arc<Requested>,
+    /// Without them, a session's work has no base.
+    checkpoints: Option<aiex_checkpoints::Config>,
     /// By Mix environment.
     vms: Arc<Mutex<BTreeMap<String, ProjectVm>>>,
     trial_vm: Arc<Mutex<Option<TrialVm>>>,
@@ -176,7 +177,7 @@ impl Executor {
             background: BackgroundCommands::default(),
             memory: Arc::default(),
             read_files: Arc::default(),
-            requested: Arc::default(),
+            checkpoints: None,
             vms: Arc::default(),
             trial_vm: Arc::default(),
             warms_up: false,
@@ -192,8 +193,8 @@ impl Executor {
             formatted: Arc::default(),
             cancellation: Cancellation::new()?,
             progress: Arc::new(|_| {}),
-            refused: Arc::default(),
         };
+        executor.worktrees().enter();
         // whoever holds the lock is alive and completes its own write
         if let Some(lock) = Lock::attempt(&executor.tree_lock())? {
             executor.recover(&lock)?;
@@ -240,7 +241,7 @@ impl Executor {
         self
     }
 
-    /// Has the project's VM started as soon as a source file is read. Whoever asks for it cancels at the end.
+    /// Has the project's VM started as soon as a source file is written. Whoever asks for it cancels at the end.
     #[must_use]
     pub const fn warming_up(mut self) -> Self {
         self.warms_up = true;
@@ -374,13 +375,7 @@ impl Executor {
         let mut outcome = self.guarded_for(call).run_tool(call, key)?;
         outcome.accesses.extend(trail.into_records());
         self.hooks_after(call, &mut outcome);
-        if call.name == aiex_tool_calls::RunCommand::NAME {
-            Self {
-                prepared: None,
-                ..self.clone()
-            }
-            .check_other_files(&mut outcome);
-        }
+
         self.with_deny_list(Vec::new())
             .add_folder_rules(&mut outcome);
         self.warm_up(&mut outcome);
@@ -393,7 +388,7 @@ impl Executor {
             Ok(Tool::ReadFile(wanted)) => read(|trail| self.read_file(&wanted, trail)),
             Ok(Tool::ListFiles(wanted)) => read(|trail| self.list_files(&wanted, trail)),
             Ok(Tool::SearchText(wanted)) => read(|trail| self.search_text(&wanted, trail)),
-            Ok(Tool::ReadGit(wanted)) => read(|trail| self.read_git(&wanted, trail)),
+            Ok(Tool::ReadGit(wanted)) => read(|trail| self.git().read_git(&wanted, trail)),
             Ok(Tool::QueryCode(wanted)) => read(|trail| self.query_code(&wanted, trail)),
             Ok(Tool::ReadDocs(wanted)) => read(|trail| self.read_docs(&wanted, trail)),
             Ok(Tool::ReadOutput(wanted)) => {
@@ -401,7 +396,7 @@ impl Executor {
             }
             Ok(Tool::UpdateSteps(_)) => read(|_| Ok("the user can see the steps".to_owned())),
             Ok(Tool::FetchPage(wanted)) => read(|trail| self.fetch_page(&wanted, trail)),
-            Ok(Tool::Commit(wanted)) => self.commit(&wanted, key)?,
+            Ok(Tool::Commit(wanted)) => self.git().commit(&wanted, key)?,
             Ok(
                 tool @ (Tool::WriteFile(_)
                 | Tool::EditFile(_)

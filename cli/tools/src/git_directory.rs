@@ -40,6 +40,18 @@ pub(crate) fn git_directories(project: &Path, home: Option<&Path>) -> Vec<PathBu
     found
 }
 
+/// The place of a worktree's project in the main checkout, or in the bare repository. `None` unless that repository
+/// lists the worktree: anybody can write a `.git` file.
+pub fn main_checkout(project: &Path) -> Option<PathBuf> {
+    let [entry, common, own] = <[_; 3]>::try_from(git_directories(project, None)).ok()?;
+    let top = common
+        .parent()
+        .filter(|_| common.ends_with(".git"))
+        .unwrap_or(&common);
+    let inner = project.strip_prefix(entry.parent()?).ok()?;
+    (own.parent()? == common.join("worktrees")).then(|| top.iter().chain(inner).collect())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

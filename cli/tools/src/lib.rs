@@ -21,6 +21,7 @@ mod fake_environment;
 mod file_copy;
 mod file_rules;
 mod git_directory;
+mod git_events;
 mod git_query;
 mod git_setup;
 mod git_words;
@@ -38,13 +39,14 @@ mod toolchain;
 mod unmerged_commits;
 mod walk;
 
+pub use aiex_checkpoints::BaseTree;
 pub use aiex_contract::{
-    FileAccess, GrantRule, Obstacle, PathRule, PutBack, Restrictions, ToolCall, ToolOutcome,
-    ToolStatus, UNCHANGED, Verdict, VerdictStep,
+    FileAccess, GrantRule, Obstacle, PathRule, PutBack, Restrictions, StepStatus, ToolCall,
+    ToolOutcome, ToolStatus, UNCHANGED, Verdict, VerdictOutcome, VerdictStep,
 };
 pub use aiex_verification::{
-    FileChange, Grant, SyntaxCheck, SyntaxProblem, migrations::Rehearsal,
-    output_sanitizing::OUTPUT_BYTES_MAX,
+    FileChange, Grant, Purpose, SyntaxCheck, SyntaxProblem, migrations::Rehearsal,
+    output_sanitizing::OUTPUT_BYTES_MAX, suite_projects,
 };
 pub use background_commands::BackgroundCommands;
 pub use cancellation::Cancellation;
@@ -53,11 +55,12 @@ pub use confined_directory::{Root, TEXT_BYTES_MAX, TextFile};
 pub use egress::Tunnel;
 pub use error::{Error, Result};
 pub use executor::{
-    Baseline, Capabilities, CheckupLine, Config, Executor, Hook, HookEvent, HookReport,
-    PreparedCall, Requested, ServerLaunch, may_hold_secrets, planned_changes,
+    Capabilities, CheckupLine, Config, Executor, Hook, HookEvent, HookReport, PreparedCall,
+    ProjectGit, Requested, ServerLaunch, may_hold_secrets, planned_changes,
 };
+pub use git_directory::main_checkout;
 pub use path::{PATH_BYTES_MAX, WorkspacePath};
-pub use policy::{Attendance, OutsideDirectory, Policy};
+pub use policy::{Attendance, OutsideDirectory, Policy, SharedRepository};
 pub use sandbox::CommandLimits;
 pub use unmerged_commits::UnmergedCommits;
 

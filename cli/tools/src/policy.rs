@@ -43,6 +43,9 @@ pub struct Policy {
     pub share_test_database: bool,
     /// Names a background worker. Its test databases start empty, whatever another one has left.
     pub worker: Option<String>,
+    /// Set in a Git worktree.
+    #[serde(skip)]
+    pub repository: Option<SharedRepository>,
     pub attendance: Attendance,
     pub deny_list: aiex_policy::DenyList,
     /// Files of the project with deny lists or hooks, which a session could otherwise lift.
@@ -68,6 +71,14 @@ pub struct OutsideDirectory {
     pub path: PathBuf,
     #[serde(default)]
     pub writable: bool,
+}
+
+/// The main checkout of a worktree.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SharedRepository {
+    pub project_root: PathBuf,
+    /// Of its executors.
+    pub state_dir: PathBuf,
 }
 
 impl Policy {

@@ -24,6 +24,8 @@ const WALK_DEPTH_MAX: usize = 64;
 pub(crate) struct Walk {
     /// Regular files in byte order of their paths.
     pub(crate) files: Vec<WorkspacePath>,
+    /// Symbolic links that belong to the project.
+    pub(crate) links: Vec<WorkspacePath>,
     /// Entries that tools never write (`.git`, `.aiex…`), at any depth; what they hold is not in `files`.
     pub(crate) protected: Vec<WorkspacePath>,
     /// Directories that could not be entered.
@@ -141,6 +143,7 @@ impl Walker<'_> {
                     self.found.files.push(path);
                 }
                 (_, Some(rules)) if !rules.has_file(name.as_ref()) => self.note_ignored(path),
+                (FileType::Symlink, _) => self.found.links.push(path),
                 _ => {}
             }
         }

@@ -30,6 +30,8 @@ pub enum Input {
     File(String),
     /// The paths below a directory.
     Directory(String),
+    /// All files that are neither compiled nor tests: what a program that a test starts may read.
+    OtherFiles,
 }
 
 impl Input {
@@ -40,7 +42,11 @@ impl Input {
             | Self::Docs(module)
             | Self::Module(module)
             | Self::Exists(module) => Some(module),
-            Self::Environment | Self::Modules | Self::File(_) | Self::Directory(_) => None,
+            Self::Environment
+            | Self::OtherFiles
+            | Self::Modules
+            | Self::File(_)
+            | Self::Directory(_) => None,
         }
     }
 }
@@ -51,6 +57,7 @@ pub struct Inputs {
     pub(crate) modules: HashMap<String, Arc<CompiledModule>>,
     pub(crate) files: FileHashes,
     pub(crate) environment: u64,
+    pub(crate) other_files: u64,
 }
 
 impl Inputs {
@@ -67,7 +74,9 @@ impl Inputs {
             .iter()
             .filter(|it| it.implements_protocol)
             .map(|it| &it.name));
+        let others = Vec::from_iter(files.iter().filter(|(path, _)| !layout.is_code(path)));
         Self {
+            other_files: hash(format!("{others:?}").as_bytes()),
             environment: hash(
                 format!("{} {machine} {implementations} {unseen:?}", layout.settings).as_bytes(),
             ),
@@ -86,6 +95,7 @@ impl Inputs {
         };
         match input {
             Input::Environment => self.environment,
+            Input::OtherFiles => self.other_files,
             Input::Function(module, name, arity) => {
                 self.function(module, name, *arity).map_or(0, |it| it.hash)
             }
@@ -103,6 +113,15 @@ impl Inputs {
         }
     }
 
+    pub(crate) fn is_directory(&self, path: &str) -> bool {
+        path.is_empty()
+            || self
+                .files
+                .range(format!("{path}/")..format!("{path}0"))
+                .next()
+                .is_some()
+    }
+
     pub(crate) fn function(
         &self,
         module: &str,
@@ -116,6 +135,11 @@ impl Inputs {
                 .ok()?,
         )
     }
+}
+
+/// Names a tree.
+pub fn tree_hash(files: &FileHashes) -> u64 {
+    hash(format!("{files:?}").as_bytes())
 }
 
 /// The first 64 bits of BLAKE3.

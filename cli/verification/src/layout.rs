@@ -45,6 +45,10 @@ impl Layout {
         layout
     }
 
+    pub(crate) fn is_code(&self, path: &str) -> bool {
+        self.compiled.contains(path) || self.tests.contains(path)
+    }
+
     /// True for a file that any test may depend on unseen: configuration, migrations, fixtures, the test helper.
     pub(crate) fn is_environment(&self, path: &str) -> bool {
         let within = self

@@ -3,6 +3,7 @@
 //! Decides and starts nothing: `aiex-tools` has the sandbox and the files.
 
 pub mod beam;
+pub mod blame;
 mod grant;
 pub mod inputs;
 pub mod layout;
@@ -10,6 +11,7 @@ pub mod migrations;
 pub mod obstacles;
 pub mod output_sanitizing;
 pub mod project_vm;
+mod purpose;
 pub mod recording;
 pub mod scripts;
 pub mod selection;
@@ -20,6 +22,7 @@ pub mod test_map;
 pub mod warnings;
 
 pub use grant::{Grant, is_loopback};
+pub use purpose::Purpose;
 pub use steps::*;
 pub use syntax_check_trait::{SyntaxCheck, SyntaxProblem};
 

@@ -4,6 +4,7 @@ mod hazard;
 mod judge;
 mod observation;
 
+use aiex_contract::StepStatus;
 use aiex_contract::{MIGRATIONS_STEP, Obstacle, VerdictStep};
 use serde::Serialize;
 
@@ -165,7 +166,7 @@ impl Rehearsal {
     pub fn into_step(self, is_strict: bool, duration_ms: u64) -> VerdictStep {
         let lines = self.lines();
         let status = if self.fails(is_strict) {
-            "failed"
+            StepStatus::Failed
         } else if is_strict && !self.is_whole() {
             let remedy =
                 "see docs/migrations.md; strict_migrations in .aiex.toml requires the rehearsal"
@@ -178,9 +179,14 @@ impl Rehearsal {
                 },
             );
         } else if self.migrations.iter().any(|it| it.ran) {
-            "passed"
+            StepStatus::Passed
         } else {
-            return step(MIGRATIONS_STEP, "skipped", lines.join("; "), duration_ms);
+            return step(
+                MIGRATIONS_STEP,
+                StepStatus::Skipped,
+                lines.join("; "),
+                duration_ms,
+            );
         };
         let why = if self.fails(false) == self.fails(is_strict) {
             ""

@@ -169,6 +169,17 @@ pub fn explain(needs: &str, output: &str, machine: &dyn HostMachine) -> Option<B
     joined(found)
 }
 
+/// The variables of the person's shell that a run read and did not get.
+pub fn withheld_variables(needs: &str, machine: &dyn HostMachine) -> Vec<String> {
+    let read = needs
+        .lines()
+        .filter_map(|line| line.strip_prefix("variable\t"));
+    read.filter(|name| !OF_THE_SHELL.iter().any(|start| name.starts_with(start)))
+        .filter(|name| Grant::variable(name).is_ok() && machine.withholds(name))
+        .map(str::to_owned)
+        .collect()
+}
+
 /// The obstacle of a service that project code cannot reach; `None` for a port that no grant can open.
 pub fn connection(
     host: &str,

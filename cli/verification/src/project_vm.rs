@@ -19,7 +19,9 @@ pub const SCRIPT: &str = concat!(
     include_str!("project_vm/migration_observer.exs"),
     include_str!("project_vm/migrations.exs"),
     include_str!("project_vm/needs.exs"),
+    include_str!("project_vm/kept_state.exs"),
     include_str!("project_vm/layout.exs"),
+    include_str!("project_vm/setting_files.exs"),
     include_str!("project_vm/library_calls.exs"),
     include_str!("project_vm/recorder.exs"),
     include_str!("project_vm/test_batches.exs"),
@@ -36,6 +38,9 @@ pub const INSTALLED_DOCS: &str = include_str!("project_vm/installed_docs.exs");
 pub const DROP_DATABASES: &str = include_str!("project_vm/drop_databases.exs");
 /// Begins the lines in which [`Verb::Batches`] says how far it is.
 pub const PROGRESS: &str = "test file ";
+
+/// Begins a last field of [`Verb::Test`] and [`Verb::Batches`]: the seed, unless the project sets its own.
+pub const SEED_FIELD: &str = "\0seed ";
 
 /// For `sh -c`: requests come on descriptor 3, and project code reads an empty standard input.
 pub const REDIRECTION: &str = r#"exec "$@" 3<&0 < /dev/null 2>&1"#;

@@ -1,7 +1,7 @@
 //! From what a VM saw while a test file ran (`project_vm/recorder.exs`) to the inputs of that file.
 
 use std::{
-    collections::{BTreeSet, HashSet},
+    collections::{BTreeSet, HashMap, HashSet},
     path::Path,
 };
 
@@ -11,17 +11,20 @@ use crate::{
     is_elixir,
 };
 
-/// Modules that keep a value from one test file to the next.
-const STORES: [&str; 9] = [
-    ":persistent_term",
-    ":ets",
-    ":dets",
-    ":mnesia",
-    "Agent",
-    "Cachex",
-    "ConCache",
-    "Memoize",
-    "Nebulex",
+/// Functions of stores that change nothing. Any other may.
+const READS: [&str; 12] = [
+    "get",
+    "get!",
+    "lookup",
+    "lookup_element",
+    "member",
+    "select",
+    "match",
+    "match_object",
+    "tab2list",
+    "info",
+    "get_env",
+    "fetch_env",
 ];
 /// Callbacks that keep one in their process.
 const STATEFUL: [&str; 4] = [
@@ -40,6 +43,8 @@ pub struct Recording<'r> {
     pub(crate) shared: BTreeSet<Input>,
     /// What earlier files ran.
     earlier: HashSet<Input>,
+    /// For each module that keeps values: all that the files used which left one there.
+    kept: HashMap<String, BTreeSet<Input>>,
 }
 
 impl<'r> Recording<'r> {
@@ -49,6 +54,7 @@ impl<'r> Recording<'r> {
             root,
             shared: [Input::Environment].into(),
             earlier: HashSet::new(),
+            kept: HashMap::new(),
         }
     }
 
@@ -61,11 +67,11 @@ impl<'r> Recording<'r> {
     /// Gives the inputs of the next test file.
     pub fn file(&mut self, path: &str, lines: &str) -> BTreeSet<Input> {
         let mut own = self.seen(lines);
-        self.add_cached(&mut own);
+        self.add_kept(lines, &mut own);
         self.earlier.extend(own.iter().cloned());
         self.shared.extend(
             own.iter()
-                .filter(|it| matches!(it, Input::File(path) if !is_elixir(path)))
+                .filter(|it| matches!(it, Input::File(path) if !is_elixir(path) && self.now.files.contains_key(path)))
                 .cloned(),
         );
         own.insert(Input::File(path.to_owned()));
@@ -75,10 +81,6 @@ impl<'r> Recording<'r> {
     fn seen(&self, lines: &str) -> BTreeSet<Input> {
         let mut seen = BTreeSet::new();
         for (kind, value) in lines.lines().filter_map(|it| it.split_once('\t')) {
-            let known = |input: fn(String) -> Input| {
-                let path = Path::new(value).strip_prefix(self.root).ok()?.to_str()?;
-                Some(input(path.to_owned())).filter(|it| self.now.hash(it) != 0)
-            };
             match kind {
                 "ran" => self.add_functions(value, &mut seen),
                 "exports" => seen.extend([Input::Exports(module_name(value))]),
@@ -86,12 +88,35 @@ impl<'r> Recording<'r> {
                 "module" => seen.extend([Input::Module(module_name(value))]),
                 "exists" => seen.extend([Input::Exists(module_name(value))]),
                 "modules" => seen.extend([Input::Modules]),
-                "file" => seen.extend(known(Input::File)),
-                "directory" => seen.extend(known(Input::Directory)),
+                "file" => self.add_path(value, Input::File, &mut seen),
+                "directory" => self.add_path(value, Input::Directory, &mut seen),
+                "unseen" => seen.extend([Input::OtherFiles]),
                 _ => {}
             }
         }
         seen
+    }
+
+    /// A path that is missing may be added. Its first missing directory stands for it, so `tmp` is one input.
+    fn add_path(&self, path: &str, input: fn(String) -> Input, seen: &mut BTreeSet<Input>) {
+        let Some(path) = Path::new(path)
+            .strip_prefix(self.root)
+            .ok()
+            .and_then(Path::to_str)
+        else {
+            return;
+        };
+        let above = path.match_indices('/').map(|(at, _)| &path[..at]);
+        let Some(end) = above
+            .chain([path])
+            .find(|part| !self.now.is_directory(part))
+        else {
+            return seen.extend([input(path.to_owned())]);
+        };
+        if !self.now.files.contains_key(end) {
+            seen.insert(Input::Directory(end.to_owned()));
+        }
+        seen.insert(Input::File(end.to_owned()));
     }
 
     fn add_functions(&self, fields: &str, seen: &mut BTreeSet<Input>) {
@@ -122,6 +147,52 @@ impl<'r> Recording<'r> {
                     seen.insert(function.map_or_else(|| Input::Module(module.clone()), input));
                 }
             }
+        }
+    }
+
+    /// A file that left a store changed may have put anything there that it computed, through any wrapper. The VM says
+    /// which kinds of store have changed, and the functions that ran say which modules use them.
+    fn add_kept(&mut self, lines: &str, own: &mut BTreeSet<Input>) {
+        let changed = BTreeSet::from_iter(
+            lines
+                .lines()
+                .filter_map(|line| line.strip_prefix("kept\t"))
+                .map(module_name),
+        );
+        let mut read = BTreeSet::new();
+        let mut written = BTreeSet::new();
+        for input in own.iter() {
+            let Input::Function(module, name, arity) = input else {
+                continue;
+            };
+            let calls = || {
+                self.now
+                    .function(module, name, *arity)
+                    .into_iter()
+                    .flat_map(|function| &function.calls)
+            };
+            let is_callback = name.starts_with("handle_");
+            if is_callback || calls().any(|call| store_of(call).is_some()) {
+                read.insert(module.clone());
+            }
+            let writes = |call: &CompiledCall| {
+                !READS.contains(&&*call.name)
+                    && store_of(call).is_some_and(|store| changed.contains(store))
+            };
+            if is_callback && changed.contains(module) || calls().any(writes) {
+                written.insert(module.clone());
+            }
+        }
+        self.add_cached(own);
+        own.extend(
+            read.iter()
+                .filter_map(|module| self.kept.get(module))
+                .flatten()
+                .cloned(),
+        );
+        for module in written {
+            let code = own.iter().filter(|input| !matches!(input, Input::File(_)));
+            self.kept.entry(module).or_default().extend(code.cloned());
         }
     }
 
@@ -164,18 +235,29 @@ impl<'r> Recording<'r> {
 }
 
 fn stores(function: &CompiledFunction) -> bool {
-    function.calls.iter().any(|call| {
-        let library = call
-            .module
-            .as_deref()
-            .and_then(|it| it.split('.').next())
-            .unwrap_or_default();
-        STORES.contains(&library)
-            || matches!(
-                (library, call.name.as_str()),
-                ("Application", "put_env") | ("GenServer", "call")
-            )
-    })
+    function
+        .calls
+        .iter()
+        .any(|call| match call.module.as_deref() {
+            Some("Application") => call.name == "put_env",
+            Some("GenServer") => call.name == "call",
+            _ => store_of(call).is_some(),
+        })
+}
+
+/// Where a call keeps a value from one test file to the next, as `project_vm/kept_state.exs` names it.
+fn store_of(call: &CompiledCall) -> Option<&'static str> {
+    match call.module.as_deref()?.split('.').next()? {
+        ":persistent_term" => Some(":persistent_term"),
+        ":ets" | ":dets" | ":mnesia" | "Cachex" | "ConCache" | "Memoize" | "Nebulex" => {
+            Some(":ets")
+        }
+        "Agent" => Some("Agent"),
+        "Application" if ["put_env", "get_env", "fetch_env"].contains(&&*call.name) => {
+            Some("Application")
+        }
+        _ => None,
+    }
 }
 
 /// The function that a compiled one is part of: `total/1` for `-total/1-fun-0-/2` and for `MACRO-total/2`.

@@ -1,5 +1,6 @@
 //! The steps of verification, and which tests a change can have broken. Decides; runs nothing.
 
+use aiex_contract::StepStatus;
 use aiex_contract::{Obstacle, UNCHECKED, Verdict, VerdictStep};
 
 use crate::{FileChange, output_sanitizing::clip, syntax_check_trait::SyntaxCheck};
@@ -24,10 +25,15 @@ const SOURCE_ERRORS: [&str; 7] = [
 /// The four steps, in order.
 pub const STEPS: [&str; 4] = ["parse", "format", "compile", "tests"];
 
-pub fn step(name: &str, status: &str, detail: impl Into<String>, duration_ms: u64) -> VerdictStep {
+pub fn step(
+    name: &str,
+    status: StepStatus,
+    detail: impl Into<String>,
+    duration_ms: u64,
+) -> VerdictStep {
     VerdictStep {
         name: name.to_owned(),
-        status: status.to_owned(),
+        status,
         detail: clip(detail.into(), DETAIL_BYTES_MAX),
         duration_ms,
         obstacle: None,
@@ -40,7 +46,7 @@ pub fn unchecked_step(name: &str, obstacle: Obstacle) -> VerdictStep {
     VerdictStep {
         detail: obstacle.cause.clone(),
         obstacle: Some(obstacle),
-        ..step(name, "skipped", "", 0)
+        ..step(name, StepStatus::Skipped, "", 0)
     }
 }
 
@@ -54,7 +60,7 @@ pub fn stop_at(steps: &mut Vec<VerdictStep>, obstacle: Obstacle) {
 /// Marks every step from `from` on as skipped for one reason.
 pub fn skip_rest(steps: &mut Vec<VerdictStep>, reason: &str) {
     for name in STEPS.iter().skip(steps.len()) {
-        steps.push(step(name, "skipped", reason, 0));
+        steps.push(step(name, StepStatus::Skipped, reason, 0));
     }
 }
 
@@ -77,6 +83,18 @@ pub fn is_checked(path: &str) -> bool {
     is_compiled(path) || (is_read && !path.starts_with("priv/static/"))
 }
 
+/// The directories of the Mix projects among some files. Those in a project's fixtures and examples are no part of its suite.
+pub fn suite_projects<'f>(files: impl Iterator<Item = &'f str>) -> Vec<String> {
+    let mut projects = Vec::new();
+    for file in files {
+        if file == "mix.exs" {
+            return vec![".".to_owned()];
+        }
+        projects.extend(file.strip_suffix("/mix.exs").map(str::to_owned));
+    }
+    projects
+}
+
 /// Says whether the output of Mix has an error in a source file.
 pub fn is_source_error(output: &str) -> bool {
     SOURCE_ERRORS.iter().any(|said| output.contains(said))
@@ -92,7 +110,7 @@ pub fn is_same_failure(one: &str, other: &str) -> bool {
 /// The parse step: every Elixir file must parse.
 pub fn parse(changes: &[FileChange], check: Option<&dyn SyntaxCheck>) -> VerdictStep {
     let Some(check) = check else {
-        return step("parse", "skipped", "no parser is available", 0);
+        return step("parse", StepStatus::Skipped, "no parser is available", 0);
     };
     let mut problems = Vec::new();
     for change in changes.iter().filter(|change| is_elixir(&change.path)) {
@@ -105,14 +123,14 @@ pub fn parse(changes: &[FileChange], check: Option<&dyn SyntaxCheck>) -> Verdict
         }
     }
     if problems.is_empty() {
-        return step("parse", "passed", "", 0);
+        return step("parse", StepStatus::Passed, "", 0);
     }
     let more = problems.len().saturating_sub(PROBLEMS_MAX);
     problems.truncate(PROBLEMS_MAX);
     if more > 0 {
         problems.push(format!("and {more} more"));
     }
-    step("parse", "failed", problems.join("\n"), 0)
+    step("parse", StepStatus::Failed, problems.join("\n"), 0)
 }
 
 /// The names that `defmodule`, `defprotocol` and `defimpl` give in a text, as written.
@@ -174,7 +192,7 @@ pub fn mirrored_test(path: &str) -> Option<String> {
 
 /// Why a change did not verify, in one line; `None` when it did.
 pub fn failure(verdict: &Verdict) -> Option<String> {
-    let step = verdict.steps.iter().find(|step| step.status == "failed")?;
+    let step = verdict.failed_step()?;
     let told = telling_line(&step.detail).map_or_else(String::new, |line| format!(": {line}"));
     Some(format!("the verification failed at {}{told}", step.name))
 }
@@ -254,8 +272,8 @@ mod tests {
     fn a_failure_is_told_by_the_line_that_says_most() {
         let told = |name: &str, detail: &str| {
             let steps = vec![
-                step("parse", "passed", "", 0),
-                step(name, "failed", detail, 0),
+                step("parse", StepStatus::Passed, "", 0),
+                step(name, StepStatus::Failed, detail, 0),
             ];
             failure(&Verdict { steps, warm: false }).unwrap()
         };
@@ -289,7 +307,7 @@ mod tests {
         }
         assert_eq!(
             failure(&Verdict {
-                steps: vec![step("parse", "skipped", "no", 0)],
+                steps: vec![step("parse", StepStatus::Skipped, "no", 0)],
                 warm: false,
             }),
             None

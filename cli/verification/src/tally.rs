@@ -1,6 +1,6 @@
 //! What a run of `mix test` came to, from the lines of our formatter. The summary that ExUnit prints differs by version.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
@@ -16,9 +16,11 @@ pub struct TalliedTest {
     pub file: Option<String>,
     line: u32,
     pub time_us: u64,
+    /// Of the run, which the project may have set itself.
+    pub seed: Option<i64>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Tally(pub Vec<TalliedTest>);
 
 impl Tally {
@@ -94,6 +96,29 @@ impl TalliedTest {
         self.is_same_test(other) && self.cause() == other.cause()
     }
 
+    /// The same failure after a rename of the test's file, or of a name in its title and assertion. A doctest has those
+    /// names also when its file is not changed.
+    pub fn fails_like_renamed(&self, other: &Self, are_files_changed: bool) -> bool {
+        let has_same_title = self.name.rsplit('/').next() == other.name.rsplit('/').next();
+        let has_same_values = self.values().next().is_some() && self.values().eq(other.values());
+        let may_be_renamed =
+            are_files_changed || self.kind() == "doctest" && self.file == other.file;
+        may_be_renamed && has_same_title && (has_same_values || self.cause() == other.cause())
+    }
+
+    fn values(&self) -> impl Iterator<Item = &str> {
+        let lines = self
+            .message
+            .iter()
+            .flat_map(|message| message.lines())
+            .map(str::trim);
+        lines.filter(|line| {
+            ["left:", "right:", "Expected "]
+                .iter()
+                .any(|start| line.starts_with(start))
+        })
+    }
+
     fn cause(&self) -> Option<&str> {
         let mut lines = self.message.as_deref()?.lines().map(str::trim);
         lines.find_map(|line| {
@@ -129,7 +154,7 @@ pub fn new_failures(old: &[TalliedTest], now: &[TalliedTest]) -> Vec<TalliedTest
 pub fn unmatched(
     old: &[TalliedTest],
     now: &[TalliedTest],
-    is_like: fn(&TalliedTest, &TalliedTest) -> bool,
+    is_like: impl Fn(&TalliedTest, &TalliedTest) -> bool,
 ) -> Vec<TalliedTest> {
     let mut old = old.to_vec();
     let mut is_new = |test: &&TalliedTest| {
@@ -137,6 +162,18 @@ pub fn unmatched(
         known.map(|at| old.swap_remove(at)).is_none()
     };
     now.iter().filter(|it| is_new(it)).cloned().collect()
+}
+
+pub fn files_of(tests: &[TalliedTest]) -> Vec<String> {
+    let files = BTreeSet::from_iter(tests.iter().filter_map(|test| test.file.clone()));
+    files.into_iter().collect()
+}
+
+/// Sorted.
+pub fn labels<'t>(tests: impl IntoIterator<Item = &'t TalliedTest>) -> Vec<String> {
+    let mut labels = Vec::from_iter(tests.into_iter().map(TalliedTest::label));
+    labels.sort();
+    labels
 }
 
 /// `1 test`, `2 tests`, `2 properties`.

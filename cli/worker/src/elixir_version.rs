@@ -1,5 +1,6 @@
 //! The Elixir that a project names, and the one that a worker has.
 
+use aiex_contract::StepStatus;
 use aiex_contract::{Restrictions, ToolCall, Verdict};
 use aiex_executor::request_id;
 use aiex_tools::Executor;
@@ -44,7 +45,7 @@ pub(crate) fn note_difference(
     let mut ran = verdict
         .steps
         .iter_mut()
-        .filter(|it| it.status != "skipped" && ["compile", "tests"].contains(&&*it.name));
+        .filter(|it| it.status != StepStatus::Skipped && ["compile", "tests"].contains(&&*it.name));
     let (Some(step), Some(named)) = (ran.next_back(), named_in(root, root)) else {
         return;
     };

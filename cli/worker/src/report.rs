@@ -59,9 +59,8 @@ impl WorkerRun {
         {
             report.reason = refusal;
         } else {
-            let has_mix;
-            (report.verdict, has_mix) = self.check(place, status, trees, &report.must_pass).await?;
-            (report.checks, report.reason) = TaskResult::of(&report.verdict, has_mix);
+            report.verdict = self.check(place, status, trees, &report.must_pass).await?;
+            (report.checks, report.reason) = TaskResult::of(&report.verdict);
             if files.is_empty() && report.checks == TaskResult::Passed {
                 report.checks = TaskResult::Unchanged;
             }
@@ -86,50 +85,32 @@ impl WorkerRun {
         ))
     }
 
-    /// Also says whether there is a Mix project.
     async fn check(
         &self,
         place: &ExecutorLocation,
         status: &BackgroundStatus,
         [base, tree]: [ObjectId; 2],
         must_pass: &[String],
-    ) -> Result<(Verdict, bool), Error> {
+    ) -> Result<Verdict, Error> {
         place.background.stop_all();
         self.reset_to(tree)?;
         let files = self.store()?.files(tree)?;
-        let mut projects = Vec::from_iter(
-            files
-                .iter()
-                .filter(|it| it.ends_with("mix.exs"))
-                .map(|it| it.display().to_string()),
-        );
-        // those in fixtures and examples are no part of the suite
-        if projects.iter().any(|it| it == "mix.exs") {
-            projects = vec!["mix.exs".to_owned()];
-        }
-        let (has_mix, changes, host) = (
-            !projects.is_empty(),
-            self.store()?.changed_texts(base, tree)?,
-            self.leftovers.start_tools(place).await?,
-        );
+        let projects = aiex_tools::suite_projects(files.iter().filter_map(|file| file.to_str()));
+        let base = self.store()?.base_at(base)?;
+        let host = self.leftovers.start_tools(place).await?;
         let rules = aiex_contract::Restrictions {
             hosts: Vec::new(),
             ..status.restrictions.clone()
         };
         let mut verdict = host
             .executor
-            .verify_delivery(&changes, projects, must_pass, &rules)
-            .map_err(|it| Error::internal(it.to_string()))?;
+            .verify_delivery(base, projects, must_pass, &rules);
         note_difference(&mut verdict, &self.trees.root, &host.executor, &rules);
         self.leftovers.check_running()?;
         drop(host);
         // what the tests wrote is not the next turn's work
         self.reset_to(tree)?;
-        verdict.steps.retain(|it| {
-            has_mix
-                || it.status != "skipped"
-                || !["parse", "format", "compile", "tests"].contains(&&*it.name)
-        });
+
         for step in &mut verdict.steps {
             for text in step
                 .obstacle
@@ -140,7 +121,7 @@ impl WorkerRun {
                 *text = format!("{:.DETAIL_CHARS_MAX$}", self.without_variables(text));
             }
         }
-        Ok((verdict, has_mix))
+        Ok(verdict)
     }
 
     /// Leaves the files that a new worker would have.

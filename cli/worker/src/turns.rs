@@ -93,6 +93,7 @@ impl WorkerRun {
                 Some(host) => host,
                 None => self.leftovers.start_tools(place).await?,
             };
+            host.executor.compare_with(self.trees.clone(), base);
             let changes = self.store()?.changed_texts(base, frontend.tree)?;
             let mut driver = Driver::attach(
                 self.link.client.clone(),

@@ -229,11 +229,7 @@ fn objections(answer: &Answer<'_>) -> Vec<Objection> {
 /// The failed rung of the last verdict.
 fn failing(turn: &Turn) -> Option<String> {
     let mut verdicts = turn.finished_tool_calls.iter().rev().filter_map(verdict);
-    let failed = verdicts
-        .next()?
-        .steps
-        .iter()
-        .find(|step| step.status == "failed")?;
+    let failed = verdicts.next()?.failed_step()?;
     Some(failed.name.clone())
 }
 

@@ -1,24 +1,33 @@
 //! The last check of a turn: what no new VM has passed yet is verified once more, all together.
 //!
-//! That is a change with a warm verdict, one that failed before a repair elsewhere, and Elixir files that a command
-//! wrote or that the model wrote without a verdict.
+//! The executor knows whether the session's work has passed. It asks for the check with a warm verdict, or in the
+//! request. Executors before 0.5.0 do neither after a command, and verify only the paths that they are given.
 
 use crate::offline_fallback::speaker;
 use crate::turn::call_id;
 use aiex_llm::OFFLINE;
+use aiex_session::StepStatus;
 use aiex_session::{FinishedToolCall, SessionId, ToolCallIntent, Turn, Verdict, VerdictStep};
 use aiex_tool_calls::{RunCommand, RunTests, Verify};
 use serde_json::json;
 use std::collections::BTreeSet;
 
 const TOOL: &str = Verify::NAME;
+/// Only for calls without a verdict, from executors before 0.5.0.
 const SOURCES: [&str; 4] = [".ex", ".exs", ".heex", ".eex"];
 
 /// The call that a turn needs before it ends. None while nothing has run since the last change failed.
 pub(crate) fn wanted(turn: &Turn, session: SessionId) -> Option<ToolCallIntent> {
     let must_pass = turn.task.ask_options().map_or(&[][..], |it| &it.must_pass);
-    let open = unconfirmed(&turn.finished_tool_calls)
-        .filter(|it| !it.is_empty() || !must_pass.is_empty())?;
+    let is_inherited = turn
+        .task
+        .ask_options()
+        .is_some_and(|options| options.has_unchecked_work);
+    let open = unconfirmed(&turn.finished_tool_calls).filter(|open| {
+        !open.is_empty()
+            || !must_pass.is_empty()
+            || is_asked_for(&turn.finished_tool_calls, is_inherited)
+    })?;
     let mut arguments = json!({ "paths": open, "confirm": true });
     if !must_pass.is_empty() {
         arguments["must_pass"] = must_pass.into();
@@ -31,9 +40,28 @@ pub(crate) fn wanted(turn: &Turn, session: SessionId) -> Option<ToolCallIntent> 
     })
 }
 
+/// Also for work that has no path in this turn: a binary file, a merge, an earlier turn.
+fn is_asked_for(calls: &[FinishedToolCall], is_inherited: bool) -> bool {
+    let last = calls
+        .iter()
+        .rfind(|call| verdict(call).is_some() || is_postponed(call) || is_confirmation(call));
+    last.map_or(is_inherited, |call| {
+        call.verdict
+            .as_ref()
+            .is_some_and(|verdict| verdict.warm || is_confirmation(call) && !holds(verdict))
+    })
+}
+
+fn is_postponed(call: &FinishedToolCall) -> bool {
+    call.verdict == Some(Verdict::POSTPONED)
+}
+
 fn unconfirmed(calls: &[FinishedToolCall]) -> Option<BTreeSet<&String>> {
     let decides = |call: &FinishedToolCall| {
-        verdict(call).is_some() || !call.changed_paths.is_empty() || is_confirmation(call)
+        verdict(call).is_some()
+            || is_postponed(call)
+            || !call.changed_paths.is_empty()
+            || is_confirmation(call)
     };
     if let Some(at) = calls.iter().rposition(decides) {
         // a command may have removed the cause, as a migration does
@@ -57,6 +85,7 @@ fn unconfirmed(calls: &[FinishedToolCall]) -> Option<BTreeSet<&String>> {
                 open.retain(|path| !call.changed_paths.contains(path));
             }
             Some(_) => open.extend(changed),
+            None if is_postponed(call) => open.extend(changed),
             None => open.extend(changed.filter(|path| SOURCES.iter().any(|it| path.ends_with(it)))),
         }
     }
@@ -71,7 +100,7 @@ pub(crate) fn is_given(turn: &Turn) -> bool {
     let mut failed = verdict(last)
         .into_iter()
         .flat_map(|it| &it.steps)
-        .filter(|it| it.status == "failed");
+        .filter(|it| it.status == StepStatus::Failed);
     is_confirmation(last) && failed.all(|step| was_seen(step, earlier))
 }
 
@@ -82,13 +111,16 @@ fn was_seen(step: &VerdictStep, earlier: &[FinishedToolCall]) -> bool {
     };
     for call in earlier.iter().rev() {
         let mut steps = verdict(call).into_iter().flat_map(|it| &it.steps);
-        if let Some(then) = steps.find(|it| it.name == step.name && it.status != "skipped") {
-            return then.status == "failed" && names(step).is_subset(&names(then));
+        if let Some(then) =
+            steps.find(|it| it.name == step.name && it.status != StepStatus::Skipped)
+        {
+            return then.status == StepStatus::Failed && names(step).is_subset(&names(then));
         }
-        if call
-            .changed_paths
-            .iter()
-            .any(|path| SOURCES.iter().any(|it| path.ends_with(it)))
+        if is_postponed(call)
+            || call
+                .changed_paths
+                .iter()
+                .any(|path| SOURCES.iter().any(|it| path.ends_with(it)))
         {
             break;
         }
@@ -100,11 +132,11 @@ fn was_seen(step: &VerdictStep, earlier: &[FinishedToolCall]) -> bool {
 pub(crate) fn verdict(call: &FinishedToolCall) -> Option<&Verdict> {
     call.verdict
         .as_ref()
-        .filter(|_| call.name != RunTests::NAME)
+        .filter(|_| call.name != RunTests::NAME && !is_postponed(call))
 }
 
 fn holds(verdict: &Verdict) -> bool {
-    verdict.passed() && verdict.obstacle().is_none()
+    !verdict.has_failed() && verdict.obstacle().is_none()
 }
 
 /// The ids of a model's own calls begin otherwise.
@@ -134,6 +166,24 @@ mod tests {
             output: Content::Inline(String::new()),
             changed_paths: Vec::from_iter(path.map(str::to_owned)),
             verdict: (kind != "none").then(|| serde_json::from_value(verdict).unwrap()),
+        }
+    }
+
+    #[test]
+    fn the_executor_asks_for_a_check_of_work_without_paths() {
+        let postponed = || FinishedToolCall {
+            verdict: Some(Verdict::POSTPONED),
+            ..call("none")
+        };
+        for (calls, is_inherited, expected) in [
+            (vec![call("none")], false, false),
+            (vec![call("none")], true, true),
+            (vec![call("fresh a.ex")], true, false),
+            (vec![call("fresh a.ex"), postponed()], false, true),
+            (vec![postponed(), call("confirm-fresh")], false, false),
+            (vec![call("confirm-none")], true, false),
+        ] {
+            assert_eq!(is_asked_for(&calls, is_inherited), expected, "{calls:?}");
         }
     }
 

@@ -135,7 +135,7 @@ impl SmallModel {
         if !wants_change(turn) || self.has_tools {
             return false;
         }
-        if last.passed() {
+        if !last.has_failed() {
             return request_intent::untouched_files(turn).is_empty()
                 && calls
                     .iter()
@@ -143,7 +143,7 @@ impl SmallModel {
                 && turn.last_stop != Some(StopReason::MaxTokens);
         }
         let verdicts = calls.iter().filter_map(verdict);
-        verdicts.filter(|verdict| !verdict.passed()).count() > 1
+        verdicts.filter(|verdict| verdict.has_failed()).count() > 1
     }
 }
 

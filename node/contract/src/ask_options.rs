@@ -37,6 +37,9 @@ pub struct AskOptions {
     /// What only the working tree knows, for the prompt: the branch, the Elixir, the grants.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub situation: String,
+    /// Earlier turns left work that has not passed, so this one ends with a check. A node before 0.5.0 drops it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_unchecked_work: bool,
 }
 
 /// Limits of one turn. Those of the node hold as well.

@@ -8,6 +8,7 @@ use crate::message::{ContentBlock, StopReason, Usage};
 use crate::session_access::{ApprovalTerms, SessionRole};
 use crate::session_change::ExternalTool;
 use crate::task::Task;
+use crate::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
 /// Contents above this many bytes go to the blob store.
@@ -89,72 +90,6 @@ impl FileChange {
             path: self.path.clone(),
             before: self.before.as_ref().map(Content::shown),
             after: self.after.as_ref().map(Content::shown),
-        }
-    }
-}
-
-/// How far an edit was verified, rung by rung.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Verdict {
-    /// In order: "parse", "format", "compile", "tests", "migrations" if there are some, then the project's own checks, each named by its command.
-    pub steps: Vec<VerdictStep>,
-    /// Given by a VM that had run the project before, or without some tests. The turn then ends with a check in a new VM.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub warm: bool,
-}
-
-impl Verdict {
-    /// False when the change has nothing that a step could look at, as that of a README.
-    #[must_use]
-    pub fn applies(&self) -> bool {
-        self.steps
-            .iter()
-            .any(|it| it.status != "skipped" || it.obstacle.is_some())
-    }
-
-    /// True when no step failed; skipped steps are not failures, but they are visible.
-    pub fn passed(&self) -> bool {
-        self.steps.iter().all(|step| step.status != "failed")
-    }
-
-    /// Why the change could not be checked; `None` when it was, also when it failed.
-    pub fn obstacle(&self) -> Option<&Obstacle> {
-        let first = self.steps.iter().find_map(|step| step.obstacle.as_ref());
-        first.filter(|_| self.passed())
-    }
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct VerdictStep {
-    pub name: String,
-    /// "passed", "failed" or "skipped".
-    pub status: String,
-    /// The diagnostics, or why it was skipped.
-    pub detail: String,
-    pub duration_ms: u64,
-    /// Set on a skipped step that should have run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub obstacle: Option<Obstacle>,
-    /// Of the tests step.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tests: Option<Box<crate::TestStandings>>,
-}
-
-/// What keeps a check from running. It is no fault of the change.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Obstacle {
-    pub cause: String,
-    /// What the person can do about it.
-    pub remedy: String,
-}
-
-impl Obstacle {
-    /// The same, whose remedy also says how to do without the check.
-    #[must_use]
-    pub fn otherwise(&self, otherwise: &str) -> Self {
-        Self {
-            cause: self.cause.clone(),
-            remedy: format!("{}\n      {otherwise}", self.remedy),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Markdown for a pull request, in which nobody's text becomes markup, a mention, a closing keyword or a command.
 
+use crate::StepStatus;
 use crate::Verdict;
 
 /// Invisible, and ends a reference at every forge.
@@ -118,10 +119,10 @@ pub fn list(heading: &str, items: &[String]) -> String {
 pub fn verdict(verdict: &Verdict) -> String {
     let (mut steps, mut more) = (String::new(), String::new());
     for step in &verdict.steps {
-        let status = match &*step.status {
-            "passed" if step.passed_with_warnings() => "**passed with warnings**",
-            "passed" => "passed",
-            "failed" => "**failed**",
+        let status = match step.status {
+            StepStatus::Passed if step.passed_with_warnings() => "**passed with warnings**",
+            StepStatus::Passed => "passed",
+            StepStatus::Failed => "**failed**",
             _ if step.obstacle.is_some() => "**not checked**",
             _ => "skipped",
         };
@@ -129,7 +130,7 @@ pub fn verdict(verdict: &Verdict) -> String {
             .detail
             .lines()
             .next()
-            .filter(|_| step.status != "failed");
+            .filter(|_| step.status != StepStatus::Failed);
         steps += &format!(
             "- {} {status}{}\n",
             code(&step.name),

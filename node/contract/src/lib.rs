@@ -31,6 +31,7 @@ mod task;
 mod test_standings;
 mod tool_outcome;
 mod unknown_events;
+mod verdict;
 mod writers;
 
 pub use ask_options::{
@@ -45,8 +46,7 @@ pub use closed_files::{CLOSED_FILES_PATH, ClosedFiles};
 pub use compaction::{COMPACTION_LEVEL, Compaction, CompactionStrategy};
 pub use error_code::ErrorCode;
 pub use event::{
-    Content, Event, FileAccess, FileChange, ForkPoint, INLINE_BYTES_MAX, Obstacle, Recorded, Shown,
-    TurnEnd, Verdict, VerdictStep,
+    Content, Event, FileAccess, FileChange, ForkPoint, INLINE_BYTES_MAX, Recorded, Shown, TurnEnd,
 };
 pub use event_type_versions::{EVENT_TYPES, known_schema_version, schema_version};
 pub use front_matter::FrontMatter;
@@ -74,4 +74,5 @@ pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};
 pub use task::{Operation, Task};
 pub use test_standings::{TestFiles, TestStandings};
 pub use tool_outcome::{PutBack, ToolCall, ToolOutcome, ToolStatus, UNCHANGED, UNCHECKED};
+pub use verdict::{Obstacle, StepStatus, Verdict, VerdictOutcome, VerdictStep};
 pub use writers::{BY_COMMAND_ALONE, DURING_COMMAND, IGNORED_KEPT, NO_COPY_KEPT, Writers};

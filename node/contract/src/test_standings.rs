@@ -1,4 +1,4 @@
-//! The tests of a verdict, compared with the session's beginning.
+//! The tests of a verdict, compared with its base.
 
 use serde::{Deserialize, Serialize};
 
@@ -31,27 +31,6 @@ pub struct TestFiles {
     pub unaffected: usize,
     /// Left for the last verdict of the turn.
     pub deferred: usize,
-}
-
-impl crate::Verdict {
-    /// Why a turn that ends with this verdict is not checked: its obstacle, or tests that were left for a later one.
-    pub fn unfinished(&self) -> Option<crate::Obstacle> {
-        let files = self
-            .steps
-            .iter()
-            .flat_map(|it| &it.tests)
-            .map(|it| it.files)
-            .find(|it| it.deferred > 0 && self.passed());
-        self.obstacle().cloned().or_else(|| {
-            files.map(|it| crate::Obstacle {
-                cause: format!(
-                    "{} of {} test files were left for the turn's last check, which did not run",
-                    it.deferred, it.total
-                ),
-                remedy: "run: aiex verify changes".to_owned(),
-            })
-        })
-    }
 }
 
 impl TestStandings {

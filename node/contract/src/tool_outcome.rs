@@ -1,6 +1,7 @@
 //! What a tool is asked and what it answers; the JSON that crosses the session stream.
 
-use crate::event::{FileAccess, FileChange, Verdict};
+use crate::event::{FileAccess, FileChange};
+use crate::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
 /// One call, named by an id that is never used for other arguments.

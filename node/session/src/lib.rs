@@ -31,8 +31,8 @@ pub use aiex_contract::{
     KnownModel, Message, ModelDescription, Obstacle, Operation, Participant, PathRule,
     RESTRICTIONS_TERM, RULE_FILE_NAMES, RULE_FILES_PATH, RULES_SHORTENED, Recorded, Refactoring,
     Restrictions, Role, RuleFile, RuleFiles, SKILL_FOLDERS, Seq, SessionAccess, SessionChange,
-    SessionId, SessionRole, Shown, StopReason, Task, TurnEnd, TurnNumber, Usage, Verdict,
-    VerdictStep, schema_version,
+    SessionId, SessionRole, Shown, StepStatus, StopReason, Task, TurnEnd, TurnNumber, Usage,
+    Verdict, VerdictStep, schema_version,
 };
 pub use append_rules::{appends_of, encode_append, request_digest};
 pub use codec::{decode, encode};

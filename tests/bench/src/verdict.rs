@@ -169,7 +169,7 @@ fn round(checkout: &Checkout, subject: &Subject) -> Result<[f64; 4]> {
     ensure!(
         verdicts
             .iter()
-            .all(|it| it.0.passed() && it.0.obstacle().is_none()),
+            .all(|it| !it.0.has_failed() && it.0.obstacle().is_none()),
         "{verdicts:?}"
     );
     // the last edit stays, so that the next round pays for its own alone

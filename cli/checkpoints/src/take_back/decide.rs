@@ -6,10 +6,10 @@ use crate::tree::TreeEntry::{self, Directory, File};
 use similar::TextMerge;
 
 /// What is at a path, as [`TreeEntry::alone`]; `None` for nothing.
-pub(super) type PathVersion = Option<TreeEntry>;
+pub(crate) type PathVersion = Option<TreeEntry>;
 
 /// Where texts are read and merged ones are put.
-pub(super) trait Texts {
+pub(crate) trait Texts {
     /// `None` for a binary content.
     fn text(&self, id: ObjectId) -> Result<Option<String>, Error>;
     fn keep(&mut self, text: &str) -> Result<ObjectId, Error>;
@@ -28,16 +28,7 @@ pub(super) fn decide(
     present: &PathVersion,
     texts: &mut impl Texts,
 ) -> Result<Decision, Error> {
-    // changes with nobody's between them are one, so that a change and its undo cancel out
-    let mut runs: Vec<[&PathVersion; 2]> = Vec::new();
-    for [before, after] in changes {
-        let first = runs
-            .pop_if(|run| run[1] == *before)
-            .map_or(*before, |run| run[0]);
-        if first != *after {
-            runs.push([first, after]);
-        }
-    }
+    let runs = runs(changes);
     let mut version = present.clone();
     for [before, after] in runs.iter().rev() {
         match reverse(before, after, &version, texts)? {
@@ -50,8 +41,22 @@ pub(super) fn decide(
     Ok(Decision::Becomes(version))
 }
 
+/// Changes with nobody's between them are one, so that a change and its undo cancel out.
+pub(super) fn runs<'v>(changes: &[[&'v PathVersion; 2]]) -> Vec<[&'v PathVersion; 2]> {
+    let mut runs: Vec<[&PathVersion; 2]> = Vec::new();
+    for [before, after] in changes {
+        let first = runs
+            .pop_if(|run| run[1] == *before)
+            .map_or(*before, |run| run[0]);
+        if first != *after {
+            runs.push([first, after]);
+        }
+    }
+    runs
+}
+
 /// `None` for a conflict.
-pub(super) fn reverse(
+pub(crate) fn reverse(
     before: &PathVersion,
     after: &PathVersion,
     now: &PathVersion,

@@ -155,7 +155,7 @@ impl Checkpoints<'_> {
     }
 
     /// The new path of each text file that was moved.
-    fn moves(
+    pub(super) fn moves(
         &self,
         before: ObjectId,
         after: ObjectId,

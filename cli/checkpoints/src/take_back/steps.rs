@@ -1,8 +1,10 @@
 //! Finds the steps that are to be taken back: in checkpoints, and where there is none, in the session's record.
 
+use super::decide::Texts as _;
 use crate::ObjectId;
 use crate::authors::{Attributed, Author, Evidence};
 use crate::error::Error;
+use crate::git_moves::GitMove;
 use crate::history::{Checkpoint, Checkpoints};
 use crate::session_work::Call;
 use crate::tree::{PathChange, TreeEntry};
@@ -12,6 +14,12 @@ use std::collections::BTreeSet;
 #[derive(Debug)]
 pub(super) struct AttributedStep {
     pub(super) changes: Vec<(PathChange, Author)>,
+    /// Each with the number of changes that came before it.
+    pub(super) moves: Vec<(usize, GitMove)>,
+    /// When it ended.
+    pub(super) tree: ObjectId,
+    /// When it began.
+    pub(super) branch: Option<String>,
     /// It wrote there, and no checkpoint has it.
     pub(super) unkept: Vec<String>,
     /// See [`crate::Authors`] for both.
@@ -76,7 +84,49 @@ impl Checkpoints<'_> {
             before,
             after,
             authors,
-        } = match source.checkpoint {
+        } = self.attributed(source, all, present)?;
+        let moves = source
+            .checkpoint
+            .map_or(&[][..], |checkpoint| self.moves_of(checkpoint));
+        let parts = self.own_changes([before, after], moves)?;
+        let ends = parts.iter().scan(0, |end, part| {
+            *end += part.len();
+            Some(*end)
+        });
+        let moves = ends.zip(moves.iter().copied()).collect();
+        let changes = parts.into_iter().flatten().map(|change| {
+            let author = authors.of(&change.path);
+            (alone(change), author)
+        });
+        Ok(AttributedStep {
+            changes: changes.collect(),
+            moves,
+            tree: after,
+            branch: source
+                .checkpoint
+                .and_then(|checkpoint| checkpoint.head.clone()?.branch),
+            is_take_back: source.checkpoint.is_some_and(|it| it.reverts.is_some()),
+            unkept: authors
+                .unkept
+                .iter()
+                .filter(|it| {
+                    source.checkpoint.is_none()
+                        || self.config.root.join(it).symlink_metadata().is_ok()
+                })
+                .cloned()
+                .collect(),
+            ignored: authors.ignored,
+            lost: authors.lost,
+        })
+    }
+
+    fn attributed(
+        &mut self,
+        source: StepSource<'_>,
+        all: &[Checkpoint],
+        present: ObjectId,
+    ) -> Result<Attributed, Error> {
+        Ok(match source.checkpoint {
             Some(Checkpoint {
                 before,
                 after: Some(after),
@@ -113,26 +163,19 @@ impl Checkpoints<'_> {
             None => source
                 .evidence
                 .attribute(&mut self.objects, [present; 2], false)?,
-        };
-        let changes = self.changes(before, after)?.into_iter().map(|change| {
-            let author = authors.of(&change.path);
-            (alone(change), author)
-        });
-        Ok(AttributedStep {
-            changes: changes.collect(),
-            is_take_back: source.checkpoint.is_some_and(|it| it.reverts.is_some()),
-            unkept: authors
-                .unkept
-                .iter()
-                .filter(|it| {
-                    source.checkpoint.is_none()
-                        || self.config.root.join(it).symlink_metadata().is_ok()
-                })
-                .cloned()
-                .collect(),
-            ignored: authors.ignored,
-            lost: authors.lost,
         })
+    }
+
+    /// Resolving its conflicts is a part of a merge. An undo keeps the merge, so it must not bring the markers back.
+    pub(super) fn keep_resolutions(&self, steps: &mut [AttributedStep]) {
+        let has_markers = |change: &PathChange| {
+            let content = change.before.as_ref().and_then(TreeEntry::content);
+            let text = content.and_then(|id| self.objects.text(id).ok().flatten());
+            text.is_some_and(|text| text.contains("<<<<<<< ") && text.contains("\n>>>>>>> "))
+        };
+        for step in steps.iter_mut().skip_while(|step| step.moves.is_empty()) {
+            step.changes.retain(|(change, _)| !has_markers(change));
+        }
     }
 }
 

@@ -59,6 +59,7 @@ impl Session {
             writers = seen;
         }
         let evidence = Evidence {
+            git: None,
             texts: &texts,
             accesses: &accesses,
             writers: writers.as_ref(),

@@ -108,7 +108,8 @@ impl<F: Frontend> Driver<F> {
         self.progress.replies.add(&progress.replies);
         if progress.end().is_some() {
             let events = self.events_of(&session_id).await?;
-            let outcome = outcome(&session_id, &progress, &events);
+            let mut outcome = outcome(&session_id, &progress, &events);
+            self.host.executor.ask_for_last_check(&mut outcome);
             if progress.ending() == Ending::Denied {
                 self.progress.note_denied();
             }

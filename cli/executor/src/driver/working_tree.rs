@@ -3,8 +3,9 @@
 use super::{Config, Driver};
 use crate::tool_host::ToolHost;
 use crate::{Error, Frontend, Notice};
-use aiex_contract::{ErrorCode, Event};
+use aiex_contract::{AskOptions, ErrorCode, Event, TurnEnd};
 use aiex_project_files::Head;
+use aiex_tool_calls::Verify;
 
 pub(super) fn follow_session(host: &ToolHost, config: &Config) -> Result<(), Error> {
     let followed = config.began_unix_ms.map_or(Ok(()), |began| {
@@ -28,9 +29,18 @@ pub(super) fn note_turn(
                 Error::refused(ErrorCode::Internal, error.to_string(), error.hint())
             })?,
         Event::TurnSteered { text, .. } => tools.note_request(text),
-        Event::ToolCallFinished { changes, .. } if !is_live => changes
-            .iter()
-            .for_each(|it| tools.note_earlier_change(&it.path)),
+        // the calls of a subtask have steps of their own
+        Event::ToolCallFinished {
+            call_id,
+            changes,
+            output,
+            ..
+        } if !is_live
+            && !changes.is_empty()
+            && super::subtask_session(&output.shown()).is_none() =>
+        {
+            tools.note_earlier_change(call_id);
+        }
         _ => {}
     }
     Ok(())
@@ -47,6 +57,42 @@ pub(super) fn note_prompt(host: &ToolHost, event: &Event, is_live: bool) {
 }
 
 impl<F: Frontend> Driver<F> {
+    /// Tells the node what only this working tree knows of a free request.
+    pub(super) async fn complete(&mut self, options: &mut AskOptions) {
+        let tools = std::sync::Arc::clone(&self.host.executor);
+        let session_id = self.config.session_id.clone();
+        let limits = &self.config.limits;
+        let may_check = !options.plan
+            && !limits.dry_run
+            && options.subtask_of.is_none()
+            && limits.refusal(Verify::NAME).is_none();
+        let look = move || {
+            (
+                tools.situation(),
+                may_check && tools.has_unchecked_work_of(&session_id),
+            )
+        };
+        (options.situation, options.has_unchecked_work) =
+            tokio::task::spawn_blocking(look).await.unwrap_or_default();
+        self.progress.awaits_check = options.has_unchecked_work;
+        if options.has_unchecked_work {
+            // a frontend that is gone fails the next notice, too
+            self.frontend.show(Notice::Remark("earlier changes of this session have not passed a check, so this turn ends with one")).ok();
+        }
+    }
+
+    /// A turn that completes has said so by its verdict.
+    pub(super) fn tell_unchecked_work(&mut self) -> Result<(), F::Error> {
+        let was_cut_short = self
+            .progress
+            .end()
+            .is_some_and(|end| *end != TurnEnd::Completed);
+        if was_cut_short && self.config.tree.is_some() && self.host.executor.has_unchecked_work() {
+            self.frontend.show(Notice::Warning("this session's changes have not passed a check; its next turn ends with one, or run: aiex verify changes"))?;
+        }
+        Ok(())
+    }
+
     pub(super) fn look_at_head(&mut self) -> Result<(), F::Error> {
         // a worker's directory may lie in a repository that is not the project's
         let head = self

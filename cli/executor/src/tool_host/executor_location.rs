@@ -155,6 +155,12 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
             allow_unchecked: place.allow_unchecked,
             share_test_database: place.share_test_database,
             worker: place.worker,
+            repository: place.state.main_checkout().map(|(root, state)| {
+                aiex_tools::SharedRepository {
+                    project_root: root.clone(),
+                    state_dir: state.tools_dir(),
+                }
+            }),
             attendance: place.attendance,
             deny_list: place.deny_list,
             guarded_settings: place.guarded_settings,
@@ -177,6 +183,7 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
         it.analysing_with(Arc::new(crate::code_analysis::ElixirAnalysis::default()))
             .keeping_commands_in(place.background)
             .dialling_through(place.tunnel)
+            .keeping_checkpoints_in(place.checkpoints.map(|(store, _)| store))
     });
     let opened = opened.map(|it| if place.warms_up { it.warming_up() } else { it });
     let opened = opened.map(|it| {

@@ -1,9 +1,9 @@
 //! What the thread for tools does with each request. Blocking.
 
-use super::{Finished, HostEvent, checkpointing};
+use super::{Finished, HostEvent};
 use crate::mcp_servers::Connections;
 use aiex_tools::{
-    CheckupLine, Executor, FileChange, PreparedCall, Restrictions, ToolCall, ToolOutcome, Verdict,
+    CheckupLine, Executor, PreparedCall, Restrictions, ToolCall, ToolOutcome, Verdict,
 };
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -21,7 +21,6 @@ pub(crate) enum HostRequest {
     Rehearse(oneshot::Sender<Result<aiex_tools::Rehearsal, aiex_tools::Obstacle>>),
     /// The verdict on changes that are in the tree already.
     Verify(
-        Vec<FileChange>,
         aiex_tools::Requested,
         oneshot::Sender<aiex_tools::Result<Verdict>>,
     ),
@@ -37,24 +36,15 @@ pub enum Preparation {
     Started,
 }
 
-/// The tools of one project, with its MCP servers and checkpoints.
+/// The tools of one project, with its MCP servers.
 pub(crate) struct Workbench {
     executor: Arc<Executor>,
     servers: Connections,
-    checkpoints: Option<aiex_checkpoints::Config>,
 }
 
 impl Workbench {
-    pub(crate) fn new(
-        executor: Arc<Executor>,
-        servers: Connections,
-        checkpoints: Option<aiex_checkpoints::Config>,
-    ) -> Self {
-        Self {
-            executor,
-            servers,
-            checkpoints,
-        }
+    pub(crate) fn new(executor: Arc<Executor>, servers: Connections) -> Self {
+        Self { executor, servers }
     }
 
     /// `None` for a request that has its own way back.
@@ -66,8 +56,8 @@ impl Workbench {
             HostRequest::LeftUnverified(answer) => drop(answer.send(executor.left_unverified())),
             HostRequest::Rehearse(answer) => drop(answer.send(executor.rehearse_history())),
             HostRequest::Checkup(answer) => drop(answer.send(executor.checkup())),
-            HostRequest::Verify(changes, requested, answer) => {
-                drop(answer.send(executor.verify_changes(&changes, requested)));
+            HostRequest::Verify(requested, answer) => {
+                drop(answer.send(executor.verify_changes(&requested)));
             }
             HostRequest::Prepare(call, _) if executor.has_started(&call) => {
                 return Some(HostEvent::Prepared(call.call_id, Preparation::Started));
@@ -102,13 +92,7 @@ impl Workbench {
             is_outdated = outcome.is_none();
             outcome.unwrap_or_else(|| super::failed("nothing was changed"))
         };
-        let (outcome, warning) = checkpointing::around(
-            self.checkpoints.as_ref(),
-            executor,
-            &call,
-            prepared.as_deref(),
-            run,
-        );
+        let (outcome, warning) = executor.with_checkpoint(&call, prepared.as_deref(), run);
         let call_id = call.call_id;
         if is_outdated {
             return HostEvent::Outdated(call_id);

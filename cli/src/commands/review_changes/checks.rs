@@ -14,7 +14,7 @@ use aiex_executor::compiler_facts::recorded_tests;
 use aiex_executor::tool_host::ToolHost;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::Verify;
-use aiex_tools::{BuildFacts, FileChange, Requested};
+use aiex_tools::{BaseTree, BuildFacts, FileChange, Purpose, Requested};
 use similar::{ChangeTag, TextDiff};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,7 @@ pub(super) fn run(
     workplace: &Workplace,
     changes: &[FileChange],
     present: &BTreeMap<String, String>,
-    requested: Requested,
+    base: BaseTree,
     report: &mut ChangesReport,
 ) -> Result<(), Error> {
     if let Some(reason) = workplace.limits().refusal(Verify::NAME) {
@@ -33,8 +33,8 @@ pub(super) fn run(
             "review without tests: --no-tests",
         ));
     }
-    let verdict = verdict(invocation, workplace, changes, requested)?;
-    let can_measure = verdict.passed() && verdict.obstacle().is_none();
+    let verdict = verdict(invocation, workplace, base)?;
+    let can_measure = !verdict.has_failed() && verdict.obstacle().is_none();
     report.verdict = Some(verdict);
     if !can_measure {
         report
@@ -111,8 +111,7 @@ fn add_untested_lines(coverage: Coverage, changes: &[FileChange], report: &mut C
 pub(crate) fn verdict(
     invocation: &Invocation,
     workplace: &Workplace,
-    changes: &[FileChange],
-    requested: Requested,
+    base: BaseTree,
 ) -> Result<Verdict, Error> {
     invocation
         .output
@@ -120,7 +119,10 @@ pub(crate) fn verdict(
     let starting = ToolHost::start(invocation.tools_place(workplace, &invocation.settings(None)?))?;
     to_end(async {
         let mut host = starting.ready().await?;
-        let answered = host.verify(changes.to_vec(), requested)?;
+        let answered = host.verify(Requested {
+            in_copy: true,
+            ..Requested::new(Purpose::Request, base)
+        })?;
         let verdict = invocation
             .interrupt
             .or(with_offers(&mut host, invocation, answered))

@@ -2,6 +2,7 @@
 
 use super::report::{ChangeWord, ChangesReport, ReviewedFile};
 use super::text::{callers, ranges};
+use aiex_contract::StepStatus;
 use aiex_contract::forge_text::{self, code, line, quote};
 
 /// By this a CI job finds its comment again.
@@ -17,7 +18,7 @@ pub(super) fn whole(report: &ChangesReport, commit: Option<String>) -> String {
                 && it
                     .steps
                     .iter()
-                    .any(|it| it.name == "tests" && it.status == "passed") =>
+                    .any(|it| it.name == "tests" && it.status == StepStatus::Passed) =>
         {
             "passed"
         }

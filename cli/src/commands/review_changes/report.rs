@@ -104,13 +104,11 @@ impl ChangesReport {
         let mut found = self.files.iter().flat_map(|file| &file.new_findings);
         let verdict = self.verdict.as_ref();
         if found.any(|it| it.severity == Severity::Error)
-            || verdict.map_or(self.has_syntax_error, |it| !it.passed())
+            || verdict.is_none() && self.has_syntax_error
         {
             Exit::VerificationFailed
-        } else if verdict.is_some_and(|it| it.obstacle().is_some()) {
-            Exit::NotChecked
         } else {
-            Exit::Done
+            verdict.map_or(Exit::Done, |verdict| Exit::from(&verdict.outcome()))
         }
     }
 }

@@ -6,6 +6,7 @@ use crate::present::diff::painted;
 use crate::present::plan::one_line;
 use crate::present::verification_line::ladder;
 use crate::theme::Theme;
+use aiex_contract::StepStatus;
 use aiex_contract::{Verdict, VerdictStep};
 
 /// Callers of one function that are named; `--json` has all.
@@ -49,7 +50,7 @@ pub(super) fn whole(report: &ChangesReport, theme: Theme) -> String {
 }
 
 fn verdict(verdict: &Verdict, theme: Theme) -> String {
-    let is_skipped = |it: &VerdictStep| it.status == "skipped" && it.obstacle.is_none();
+    let is_skipped = |it: &VerdictStep| it.status == StepStatus::Skipped && it.obstacle.is_none();
     match verdict.steps.first() {
         Some(first) if verdict.steps.iter().all(is_skipped) => theme.faint(&format!(
             "  not compiled or tested: {}",

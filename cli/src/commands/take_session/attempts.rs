@@ -5,6 +5,7 @@ use crate::error::Error;
 use crate::output::Output;
 use crate::session_history::since_turn;
 use aiex_client::Client;
+use aiex_contract::StepStatus;
 use aiex_contract::background::{BackgroundPhase, BackgroundStatus};
 use aiex_contract::{ErrorCode, Event, Verdict};
 use aiex_worker::WorkerLink;
@@ -70,7 +71,7 @@ fn passed_tests(verdict: &Verdict) -> u64 {
     let step = verdict
         .steps
         .iter()
-        .find(|it| it.name == "tests" && it.status == "passed");
+        .find(|it| it.name == "tests" && it.status == StepStatus::Passed);
     let words = Vec::from_iter(
         step.and_then(|it| it.detail.lines().next())
             .unwrap_or_default()

@@ -12,7 +12,9 @@ mod evaluation;
 mod exchange;
 mod fake_environment_run;
 mod fetch_page;
+mod fetched_dependencies;
 mod git_changes;
+mod git_watch;
 mod git_write;
 mod hooks;
 mod ignore_rules;
@@ -35,6 +37,7 @@ mod trial_vm;
 mod verification;
 mod warm_up;
 mod worker_databases;
+mod worktrees;
 
 use std::path::Path;
 use std::sync::{MutexGuard, PoisonError};
@@ -63,11 +66,12 @@ use exchange::Exchange;
 pub use hooks::{Hook, HookEvent, HookReport};
 pub(super) use mix::ProjectVm;
 pub(super) use project_copy::Copy;
+pub use read_git::ProjectGit;
 use sandbox_job_builder::Start;
 pub use server::ServerLaunch;
 pub(super) use trial_vm::TrialVm;
-pub(super) use verification::TurnMemory;
-pub use verification::{Baseline, Requested};
+pub use verification::Requested;
+pub(super) use verification::{MixFormatter, TurnMemory};
 
 const NO_HISTORY: &str =
     "the policy hides files, or a deny list does, so commands cannot see .git; use read_git";
@@ -115,7 +119,7 @@ impl Executor {
         {
             return Err(Error::Outdated);
         }
-        self.memory().verified = Default::default();
+        self.memory().forget_runs();
         let repeatable = is_repeatable(wanted);
         self.ledger.intend(key, &Intent::Command { repeatable })?;
         if wanted.background {
@@ -137,11 +141,15 @@ impl Executor {
         let tree =
             (access.needs.is_empty() && wanted.argv == ["mix", "test"] && wanted.env.is_empty())
                 .then(|| self.tree_signature());
+        self.note_dependencies();
         let finished = match &access.needs {
             needs if needs.contains(&Need::Outside) => self.run_outside(wanted, &line),
-            needs if needs.contains(&Need::Git) => self.run_writing_git(wanted, watch.as_ref()),
+            needs if needs.contains(&Need::Git) => {
+                self.git().run_writing_git(wanted, watch.as_ref())
+            }
             _ => self.run_sandboxed(wanted, watch.as_ref(), &mut trail),
         };
+        self.mark_changed_dependencies();
         self.memory().verified.suite = tree
             .flatten()
             .filter(|_| finished.as_ref().is_ok_and(has_passed_tests));
@@ -149,15 +157,12 @@ impl Executor {
         Ok(self.command_outcome(&line, finished, effects, trail))
     }
 
-    /// What has changed in the project; it counts as the session's work.
+    /// What has changed in the project.
     fn effects_since(&self, before: Sources, writers: Option<Writers>) -> Effects {
         let mut effects = before.compare(self.workspace.project());
-        self.memory().note(&effects.changes);
+
         effects.attribute(writers.as_ref());
-        self.note_session_changes(&effects.changes);
-        if let Some(record) = self.session_record().filter(|_| !effects.are_all_known()) {
-            record.note_gap();
-        }
+
         for change in effects.own_changes() {
             self.note_command_change(change);
         }

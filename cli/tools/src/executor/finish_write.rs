@@ -33,12 +33,8 @@ impl Executor {
         if terms.put_back && !changes.is_empty() && changes.iter().all(|it| it.before == it.after) {
             return Ok(OutcomeBuilder::ok(format!("{UNCHANGED}\n"), trail));
         }
-        self.memory().note(&changes);
-        // what proves itself breaks nothing, and may rename tests
-        if !terms.put_back {
-            self.note_session_changes(&changes);
-        }
-        let verdict = (!terms.unverified).then(|| self.climb(&changes, terms, &mut trail));
+
+        let verdict = (!terms.unverified).then(|| self.verify_edit(&changes, terms, &mut trail));
         let reason = match &verdict {
             _ if self.cancellation.is_wanted() => Some("it was cancelled".to_owned()),
             Some(verdict) => failure(verdict).or_else(|| {
@@ -49,7 +45,6 @@ impl Executor {
         };
         if let Some(reason) = reason.filter(|_| terms.put_back) {
             if self.config.policy.keep_failed && !self.cancellation.is_wanted() {
-                self.note_session_changes(&changes);
                 return Ok(answer(
                     PutBack::Failed(PutBack::UNWANTED).line() + &output,
                     changes,

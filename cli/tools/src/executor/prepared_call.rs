@@ -7,7 +7,7 @@ use aiex_tool_calls::{Tool, content_hash, edit::unified_diff};
 
 use super::{
     Executor,
-    commands::is_repeatable,
+    commands::{MixFormatter, is_repeatable},
     outcome_builder::OutcomeBuilder,
     plan_writes::{PlannedFile, RefactoringNotes, WritePlan},
 };
@@ -171,7 +171,7 @@ impl Executor {
     pub(super) fn write_plan(&self, tool: Tool, trail: &mut AccessLog) -> Result<WritePlan> {
         let Some(prepared) = &self.prepared else {
             let plan = self.with_deny_list(Vec::new()).plan(tool, trail)?;
-            return self.formatted(plan, trail);
+            return MixFormatter { tools: self }.formatted(plan, trail);
         };
         for file in &prepared.files {
             let present = self.workspace.place(&file.path).and_then(|place| {
@@ -232,7 +232,10 @@ impl Executor {
                 };
                 (effect, is_repeatable)
             }
-            Tool::Commit(wanted) => (PlannedEffect::Commit(self.plan_commit(&wanted)?), false),
+            Tool::Commit(wanted) => (
+                PlannedEffect::Commit(self.git().plan_commit(&wanted)?),
+                false,
+            ),
             Tool::FetchPage(wanted) => {
                 let access = self
                     .plan_page(&wanted)
@@ -256,10 +259,7 @@ impl Executor {
         Ok(PreparedCall {
             effect,
             is_repeatable,
-            files: Vec::new(),
-            refactoring: None,
-            not_applied: String::new(),
-            trail: AccessLog::default(),
+            ..PreparedCall::of_files(Vec::new(), AccessLog::default())
         })
     }
 

@@ -260,11 +260,9 @@ impl Executor {
             let was_ignored = || {
                 self.config.policy.worker.is_none()
                     && !Directory::top(root).tracks(path.as_str().as_ref())
-                    && self.session_record().is_some_and(|it| {
-                        self.session_originals(&it)
-                            .iter()
-                            .any(|it| it.path.ends_with(".gitignore"))
-                    })
+                    && self
+                        .session_record()
+                        .is_some_and(|record| record.has_changed_ignore_rules())
             };
             may_hold_secrets(name)
                 && !path.as_str().starts_with("deps/")

@@ -1,4 +1,4 @@
-//! What a session has done to this tree, kept across its turns: its files as they would be without it, and its red tests.
+//! What is kept of a session across its turns: its checkpoints, whether its work has passed, and its red tests.
 
 use std::{
     collections::BTreeMap,
@@ -6,22 +6,29 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use aiex_checkpoints::WorkStep;
 use aiex_contract::{Task, TurnNumber};
-use aiex_tool_calls::edit::three_way;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use super::{Executor, create_private, seen_versions::named_in};
-use crate::{FileChange, error::Result};
+use super::{Executor, create_private};
+use crate::{build_seed::names, error::Result};
 
 /// Has the number of the last turn, as long as the record is whole.
 const LAST_TURN: &str = "turn";
 const RED_TESTS: &str = "red-tests";
+const STEPS: &str = "steps";
+/// Exists from before a call that may write until the work has passed, so a crash leaves it.
+const UNCHECKED: &str = "unchecked";
+const PASSED_TREES: &str = "passed";
+const PASSED_TREES_MAX: usize = 100;
+const CHANGED_IGNORE_RULES: &str = "ignore-rules";
+/// Has the changes that an `aiex` before 0.5.0 made, which are no steps here.
 const FILES: &str = "files";
 const SCRATCH: &str = "scratch";
 
 /// A directory in the state directory.
 #[derive(Debug, Clone)]
-pub(super) struct SessionRecord(PathBuf);
+pub(super) struct SessionRecord(pub(super) PathBuf);
 
 /// The failing tests of one file, when it last ran.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -40,10 +47,8 @@ impl Executor {
         let parent = task.ask_options().and_then(|it| it.subtask_of.as_deref());
         let record =
             SessionRecord(self.session_directory("sessions", parent.unwrap_or(session_id))?);
-        let is_new = !record.0.join(FILES).exists();
-        [FILES, SCRATCH]
-            .iter()
-            .try_for_each(|it| create_private(&record.0.join(it)))?;
+        let is_new = !record.scratch().exists();
+        create_private(&record.scratch())?;
         let last = read::<TurnNumber>(&record.0.join(LAST_TURN)).or(is_new.then_some(0));
         match last {
             _ if parent.is_some() => {}
@@ -69,67 +74,83 @@ impl Executor {
         self.memory().named_tests.extend(files.map(str::to_owned));
     }
 
-    /// Notes a change of the session from before this executor, which may have been made on another machine.
-    pub fn note_earlier_change(&self, path: &str) {
-        if let Some(record) = self.session_record().filter(|it| !it.file(path).exists()) {
+    /// Notes a call from before this executor that changed files, perhaps on another machine.
+    pub fn note_earlier_change(&self, call_id: &str) {
+        if let Some(record) = self
+            .session_record()
+            .filter(|record| record.steps().iter().all(|step| step.call_id != call_id))
+        {
             record.note_gap();
-        }
-    }
-
-    /// Notes changes that the session has made.
-    pub fn note_session_changes(&self, changes: &[FileChange]) {
-        let Some(record) = self.session_record() else {
-            return;
-        };
-        for change in changes {
-            let file = record.file(&change.path);
-            let before = read(&file).map_or_else(
-                || change.before.clone(),
-                |known| without_session(known, change.before.as_deref()),
-            );
-            record.write(
-                &file,
-                &FileChange {
-                    before,
-                    ..change.clone()
-                },
-            );
         }
     }
 
     pub(super) fn session_record(&self) -> Option<SessionRecord> {
         self.memory().session.clone()
     }
-
-    /// The session's files, each with the text that it would have now without the session.
-    pub(super) fn session_originals(&self, record: &SessionRecord) -> Vec<FileChange> {
-        let files = fs::read_dir(record.0.join(FILES))
-            .into_iter()
-            .flatten()
-            .flatten();
-        files
-            .filter_map(|file| {
-                let known: FileChange = read(&file.path())?;
-                let place = self.workspace.place(&known.path).ok()?;
-                let after = place
-                    .root
-                    .read_text_if_any(&place.path)
-                    .ok()?
-                    .map(|it| it.content);
-                Some(FileChange {
-                    path: place.shown,
-                    before: without_session(known, after.as_deref()),
-                    after,
-                })
-            })
-            .collect()
-    }
 }
 
 impl SessionRecord {
     /// False when a part of the session ran elsewhere, as that of a fork or a worker, or a change is not recorded.
     pub(super) fn is_whole(&self) -> bool {
-        self.0.join(LAST_TURN).exists()
+        self.0.join(LAST_TURN).exists() && !self.has_older_changes()
+    }
+
+    fn has_older_changes(&self) -> bool {
+        !names(&self.0.join(FILES)).is_empty()
+    }
+
+    /// The oldest first.
+    pub(super) fn steps(&self) -> Vec<WorkStep> {
+        read(&self.0.join(STEPS)).unwrap_or_default()
+    }
+
+    /// Adds, replaces or removes the step with this checkpoint.
+    pub(super) fn set_step(&self, number: u64, step: Option<WorkStep>) {
+        let _lock = crate::lock::Lock::wait(&self.0.join("lock"));
+        let mut steps = self.steps();
+        steps.retain(|known| known.number != number);
+        steps.extend(step);
+        self.write(&self.0.join(STEPS), &steps);
+    }
+
+    pub(super) fn is_unchecked(&self) -> bool {
+        self.0.join(UNCHECKED).exists()
+    }
+
+    pub(super) fn set_unchecked(&self, is_unchecked: bool) {
+        if is_unchecked {
+            self.write(&self.0.join(UNCHECKED), &());
+        } else {
+            fs::remove_file(self.0.join(UNCHECKED)).ok();
+        }
+    }
+
+    /// An undo may lead back to one of them.
+    pub(super) fn passed_trees(&self) -> Vec<u64> {
+        read(&self.0.join(PASSED_TREES)).unwrap_or_default()
+    }
+
+    pub(super) fn note_verdict(&self, tree: u64, has_passed: bool) {
+        let others = self
+            .passed_trees()
+            .into_iter()
+            .filter(|known| *known != tree);
+        let trees = has_passed
+            .then_some(tree)
+            .into_iter()
+            .chain(others)
+            .take(PASSED_TREES_MAX);
+        self.write(&self.0.join(PASSED_TREES), &Vec::from_iter(trees));
+        self.set_unchecked(!has_passed);
+    }
+
+    /// Also by Git: a secret file may be ignored on one branch only.
+    pub(super) fn has_changed_ignore_rules(&self) -> bool {
+        self.0.join(CHANGED_IGNORE_RULES).exists() || self.has_older_changes()
+    }
+
+    pub(super) fn note_changed_ignore_rules(&self) {
+        self.write(&self.0.join(CHANGED_IGNORE_RULES), &());
     }
 
     pub(super) fn scratch(&self) -> PathBuf {
@@ -143,10 +164,6 @@ impl SessionRecord {
 
     pub(super) fn keep_red_tests(&self, tests: &BTreeMap<String, RedFile>) {
         self.write(&self.0.join(RED_TESTS), tests);
-    }
-
-    fn file(&self, path: &str) -> PathBuf {
-        named_in(&self.0.join(FILES), path)
     }
 
     pub(super) fn note_gap(&self) {
@@ -168,13 +185,4 @@ impl SessionRecord {
 
 fn read<T: DeserializeOwned>(file: &Path) -> Option<T> {
     serde_json::from_slice(&fs::read(file).ok()?).ok()
-}
-
-/// What others have changed since stays, as far as it merges.
-fn without_session(known: FileChange, present: Option<&str>) -> Option<String> {
-    let merged = || three_way(known.after.as_deref()?, present?, known.before.as_deref()?);
-    (known.after.as_deref() != present)
-        .then(merged)
-        .flatten()
-        .or(known.before)
 }

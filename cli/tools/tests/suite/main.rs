@@ -17,5 +17,6 @@ mod project;
 mod random_edits;
 mod resident_vm;
 mod sandbox;
+mod session_base;
 mod test_map;
 mod verification;

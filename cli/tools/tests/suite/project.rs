@@ -95,7 +95,15 @@ impl Project {
     }
 
     fn executor(place: &Path, state: &str, policy: Policy) -> Executor {
-        Executor::new(Self::config(place, state, policy)).unwrap()
+        let config = Self::config(place, state, policy);
+        let store = aiex_checkpoints::Config {
+            root: config.project_root.clone(),
+            store: config.state_dir.join("checkpoints"),
+            hidden: vec![config.state_dir.clone()],
+        };
+        Executor::new(config)
+            .unwrap()
+            .keeping_checkpoints_in(Some(store))
     }
 
     fn config(place: &Path, state: &str, policy: Policy) -> Config {
@@ -127,8 +135,21 @@ impl Project {
         fs::read_to_string(self.path(name)).unwrap()
     }
 
+    /// From now on, calls are the work of one session, and what is `put` is the person's.
+    pub fn in_session(self) -> Self {
+        let task = aiex_contract::Task::Ask {
+            text: String::new(),
+            options: Default::default(),
+        };
+        self.executor.begin_turn("session", 1, &task).unwrap();
+        self
+    }
+
     pub fn run(&self, name: &str, arguments: Value) -> ToolOutcome {
-        self.executor.run(&self.call(name, &arguments))
+        let call = self.call(name, &arguments);
+        self.executor
+            .with_checkpoint(&call, None, || self.executor.run(&call))
+            .0
     }
 
     pub fn run_under(&self, rules: &Restrictions, name: &str, arguments: Value) -> ToolOutcome {

@@ -2,6 +2,7 @@
 //!
 //! `AIEX_ROUNDS` and `AIEX_SEED` choose how many and which; `make test-verdicts` runs 500.
 
+use aiex_contract::StepStatus;
 use std::process::Command;
 
 use crate::project::Project;
@@ -156,8 +157,11 @@ impl Trial {
             .unwrap();
         let told = format!("edit {}: {files:?}\n{outcome:?}\n{fresh:?}", self.verdicts);
         assert_eq!(fresh.status.success(), passes, "{told}");
-        assert_eq!(verdict.passed(), passes, "{told}");
-        assert!(!passes || verdict.steps[3].status == "passed", "{told}");
+        assert_eq!(!verdict.has_failed(), passes, "{told}");
+        assert!(
+            !passes || verdict.steps[3].status == StepStatus::Passed,
+            "{told}"
+        );
         // a new VM would hide that the old one failed for no reason
         let is_read_anew = |file: &Value| {
             let path = file["path"].as_str().unwrap();

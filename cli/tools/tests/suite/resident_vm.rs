@@ -102,7 +102,10 @@ fn configuration_of_other_environments_is_compiled_on_every_elixir() {
     let edits = json!([{"old": "config :demo", "new": "confg :demo"}]);
     let edit = json!({"path": "config/prod.exs", "edits": edits});
     let outcome = project.run("edit_file", edit);
-    assert!(!outcome.verdict.as_ref().unwrap().passed(), "{outcome:?}");
+    assert!(
+        outcome.verdict.as_ref().unwrap().has_failed(),
+        "{outcome:?}"
+    );
     assert!(outcome.output.contains("function confg/2"), "{outcome:?}");
 }
 

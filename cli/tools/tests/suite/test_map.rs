@@ -1,7 +1,8 @@
 //! Which test files a change runs once they have been recorded: one row for each way in which a test can depend on code.
 
 use crate::project::{Project, steps};
-use aiex_tools::{Baseline, FileChange, Policy, Requested, Verdict};
+use aiex_contract::StepStatus;
+use aiex_tools::{BaseTree, FileChange, Policy, Purpose, Requested, Verdict};
 use serde_json::json;
 
 const SHOP: &str = r#"defmodule Shop do
@@ -108,21 +109,14 @@ fn change(project: &Project, path: &str, old: &str, new: &str) -> (Verdict, Stri
     let after = before.as_deref().unwrap_or_default().replacen(old, new, 1);
     project.put(path, &after);
     project.put("runs", "");
-    let requested = Requested {
-        baseline: Baseline::Commit,
-        in_place: true,
-        ..Requested::default()
-    };
+    let base = BaseTree::before(&[FileChange {
+        path: path.into(),
+        before,
+        after: Some(after),
+    }]);
     let verdict = project
         .executor
-        .verify_changes(
-            &[FileChange {
-                path: path.into(),
-                before,
-                after: Some(after),
-            }],
-            requested,
-        )
+        .verify_changes(&Requested::new(Purpose::Request, base))
         .unwrap();
     let runs = project.text("runs");
     let mut ran = Vec::from_iter(runs.trim_end_matches('.').split_whitespace());
@@ -202,7 +196,7 @@ fn an_incomplete_run_is_not_checked_and_a_failure_ends_the_wait() {
     );
     let (verdict, ran) = change(&project, "lib/shop.ex", "@rate 8", "@rate 9");
     assert!(
-        !verdict.passed() && !ran.contains("endless"),
+        verdict.has_failed() && !ran.contains("endless"),
         "{ran} {verdict:?}"
     );
 }
@@ -260,7 +254,7 @@ fn a_file_that_needs_another_test_file_is_not_excused() {
         ],
     );
     let (verdict, _) = change(&project, "lib/shop.ex", "@rate 7", "@rate 8");
-    assert!(!verdict.passed(), "{verdict:?}");
+    assert!(verdict.has_failed(), "{verdict:?}");
 }
 
 #[test]
@@ -281,7 +275,7 @@ fn state_that_one_file_leaves_for_the_next_counts_if_the_change_brought_it() {
             .unwrap();
         assert_eq!(
             (
-                step.status == "passed",
+                step.status == StepStatus::Passed,
                 step.detail
                     .contains("failed after other test files, also without")
             ),
@@ -289,4 +283,68 @@ fn state_that_one_file_leaves_for_the_next_counts_if_the_change_brought_it() {
             "{step:?}"
         );
     }
+}
+
+/// Each is read by one test, or by none, and none lies in a folder that makes all tests run.
+#[test]
+fn files_and_kept_values_are_followed_by_what_the_tests_did() {
+    let project = shop(
+        None,
+        &[
+            ("missing", "File.exists?(\"docs/new/page.md\")"),
+            ("link", "File.read!(\"data/current\")"),
+            ("term_a", "Kept.fetch(fn -> Shop.other() end)"),
+            ("term_b", "Kept.fetch(fn -> Shop.other() end)"),
+            ("server_a", "GenServer.call(Server, &Shop.in_process/0)"),
+            ("server_b", "GenServer.call(Server, &Shop.in_process/0)"),
+        ],
+    );
+    project.put("lib/kept.ex", "defmodule Kept do\ndef fetch(_ \\\\ [], compute), do: get() || put(compute.())\ndefp get, do: :persistent_term.get(Kept, nil)\ndefp put(value), do: :persistent_term.put(Kept, value)\nend\ndefmodule Server do\ndef init(nil), do: {:ok, nil}\ndef handle_call(compute, _, value), do: {:reply, :ok, value || compute.()}\nend\n");
+    project.put(
+        "test/test_helper.exs",
+        "GenServer.start_link(Server, nil, name: Server)\nExUnit.start()\n",
+    );
+    project.put(
+        "config/config.exs",
+        "import Config\nconfig :shop, size: File.read!(\"SIZE\")\n",
+    );
+    project.put("SIZE", "1");
+    std::os::unix::fs::symlink("rates.csv", project.path("data/current")).unwrap();
+    let all = "link missing server_a server_b term_a term_b";
+    for (path, old, new, wanted) in [
+        ("README.md", "", "1", all),
+        ("README.md", "1", "2", ""),
+        ("docs/new/page.md", "", "1", "missing"),
+        ("lib/shop.ex", "other1", "other2", "term_a term_b"),
+        ("lib/shop.ex", "process1", "process2", "server_a server_b"),
+        ("SIZE", "1", "2", all),
+    ] {
+        let (verdict, ran) = change(&project, path, old, new);
+        assert_eq!(ran, wanted, "{path} {new}: {verdict:?}");
+    }
+    assert!(
+        change(&project, "data/rates.csv", "1", "2")
+            .1
+            .contains("link")
+    );
+    put_test(&project, "program", "System.cmd(\"cat\", [\"README.md\"])");
+    assert_eq!(
+        [("2", "3"), ("3", "4")].map(|(old, new)| change(&project, "README.md", old, new).1),
+        ["program"; 2]
+    );
+}
+
+#[test]
+fn all_runs_share_the_seed_that_is_printed_on_every_elixir() {
+    let body = "File.write!(\"runs\", \"#{ExUnit.configuration()[:seed]} \", [:append]); assert Shop.rate() == 7";
+    let project = shop(None, &[("rate", body)]);
+    let (verdict, _) = change(&project, "lib/shop.ex", "@rate 7", "@rate 8");
+    let (_, rest) = verdict.steps[3]
+        .detail
+        .split_once("to repeat: mix test test/rate_test.exs --seed ")
+        .unwrap();
+    assert_eq!(
+        project.text("runs"),
+        format!("rate {} .", rest.lines().next().unwrap()).repeat(2)
+    );
 }

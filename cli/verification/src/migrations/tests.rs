@@ -1,6 +1,7 @@
 //! What needs no database. `tests/session/migrations.rs` has PostgreSQL judge the rest.
 
 use super::*;
+use aiex_contract::StepStatus;
 
 #[test]
 fn a_comment_accepts_one_hazard_on_one_table() {
@@ -38,7 +39,10 @@ fn a_migration_that_no_repo_ran_does_not_pass() {
         selected_before: &|| None,
     };
     let found = judge("", &inputs).unwrap();
-    assert_eq!(found.clone().into_step(false, 0).status, "skipped");
+    assert_eq!(
+        found.clone().into_step(false, 0).status,
+        StepStatus::Skipped
+    );
     assert!(found.into_step(true, 0).obstacle.is_some());
     assert!(judge(r#"{"migration":"#, &inputs).is_err());
 }

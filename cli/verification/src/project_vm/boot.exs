@@ -16,3 +16,4 @@ case File.read(kept) do
 end
 
 Aiex.Needs.watch(System.fetch_env!("AIEX_NEEDS"))
+Aiex.SettingFiles.watch()

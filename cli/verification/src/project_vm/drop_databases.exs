@@ -1,4 +1,4 @@
-# Drops a worker's test databases, given the files in which `Aiex.TestDatabase` noted them.
+# Drops a worker's or worktree's test databases, given the notes of `Aiex.TestDatabase`.
 for file <- System.argv() do
   {adapter, config, paths} = :erlang.binary_to_term(File.read!(file))
   :code.add_pathsz(paths)

@@ -19,8 +19,11 @@ defmodule Aiex.Recorder do
     file: {:file, :read_file, :_},
     file: {:file, :open, 2},
     file: {:file, :read_file_info, :_},
-    directory: {:file, :list_dir, 1}
+    file: {:file, :copy, :_},
+    directory: {:file, :list_dir, 1},
+    program: {:erlang, :open_port, 2}
   ]
+  @links_max 8
   @kinds Map.new(@traced, fn {kind, {module, name, _}} -> {{module, name}, kind} end)
 
   def available?, do: function_exported?(:code, :coverage_support, 0) and :code.coverage_support()
@@ -43,7 +46,7 @@ defmodule Aiex.Recorder do
         :code.soft_purge(module),
         do: :code.load_file(module)
 
-    tracer = spawn(fn -> collect(own, %{}) end)
+    tracer = spawn(fn -> collect(own, Map.from_keys(Aiex.SettingFiles.all(), true)) end)
     session = :trace.session_create(__MODULE__, tracer, [])
 
     for {_kind, {module, _, _} = function} <- @traced,
@@ -78,7 +81,13 @@ defmodule Aiex.Recorder do
 
         own = defined |> Map.merge(own) |> Map.merge(replaced)
         lines = Enum.flat_map(own, &ran/1) ++ Enum.flat_map(Map.keys(seen), &asked(&1, own))
-        send(from, {self(), for(fields <- lines, do: [Enum.join(fields, "\t"), ?\n])})
+        now = Aiex.KeptState.now(own)
+
+        kept =
+          for store <- Aiex.KeptState.changed(Process.put(:kept, now) || now, now),
+              do: [:kept, store]
+
+        send(from, {self(), for(fields <- lines ++ kept, do: [Enum.join(fields, "\t"), ?\n])})
         collect(own, %{})
 
       _own_call ->
@@ -124,16 +133,18 @@ defmodule Aiex.Recorder do
   defp asked({:undefined, {module, name, arity}}, own),
     do: if(function_exported?(module, name, arity), do: [], else: asked({:exports, module}, own))
 
+  # What another program reads is not seen. OTP's own read nothing of the project.
+  defp asked({:program, {how, command}}, _own) when how in [:spawn, :spawn_executable] do
+    of_otp = ["inet_gethost", "disksup", "/os_mon-", "_drv"]
+    if String.contains?("#{command}", of_otp), do: [], else: [[:unseen, ""]]
+  end
+
+  defp asked({:file, {path, modes}}, own) when is_list(modes), do: asked({:file, path}, own)
+
   defp asked({kind, path}, _own) when kind in [:file, :directory] do
     path = Path.expand(path)
-
     # `priv` in the build is a link into the project
-    with [build, inner] <- String.split(path <> "/", "/priv/", parts: 2),
-         {:ok, target} <- File.read_link(build <> "/priv") do
-      [[kind, Path.expand(Path.join(target, inner), build)]]
-    else
-      _ -> [[kind, path]]
-    end
+    for place <- followed(Path.split(path), "", @links_max), do: [kind, place]
   rescue
     # an open file, or one in memory
     _ -> []
@@ -149,4 +160,19 @@ defmodule Aiex.Recorder do
   end
 
   defp asked(_other, _own), do: []
+
+  # The links on the way, and where they lead.
+  defp followed([], place, _links), do: [place]
+
+  defp followed([name | rest], above, links) do
+    place = if above == "", do: name, else: Path.join(above, name)
+
+    case links > 0 and :prim_file.read_link(place) do
+      {:ok, target} ->
+        [place | followed(Path.split(Path.expand(target, above)) ++ rest, "", links - 1)]
+
+      _no_link ->
+        followed(rest, place, links)
+    end
+  end
 end

@@ -5,7 +5,8 @@ defmodule Aiex.ResultLines do
   use GenServer
 
   @impl true
-  def init(_options) do
+  def init(options) do
+    Process.put(:seed, options[:seed])
     {:ok, File.open!(System.fetch_env!("AIEX_RESULTS"), [:append, :utf8])}
   end
 
@@ -24,6 +25,7 @@ defmodule Aiex.ResultLines do
         test.tags[:file] &&
           Path.relative_to(test.tags[:file], System.get_env("AIEX_PROJECT", File.cwd!())),
       line: test.tags[:line] || 0,
+      seed: Process.get(:seed),
       time_us: test.time
     )
 

@@ -9,6 +9,7 @@ defmodule Mix.Tasks.Aiex.Serve do
 
   @impl true
   def run([directory, mark]) do
+    Aiex.SettingFiles.stop()
     Aiex.Recorder.enable()
     Aiex.TestDatabase.isolate("test")
     System.argv(["test"])
@@ -59,10 +60,10 @@ defmodule Mix.Tasks.Aiex.Serve do
   defp answer("format", texts, results), do: Aiex.Format.run(texts, results)
 
   defp answer("test", files, results),
-    do: with(:ok <- compiled(results), do: Aiex.TestRun.run(files, results))
+    do: with(:ok <- compiled(results), do: Aiex.TestRun.run(seeded(files), results))
 
   defp answer("batches", fields, results),
-    do: with(:ok <- compiled(results), do: Aiex.TestBatches.run(fields, results))
+    do: with(:ok <- compiled(results), do: Aiex.TestBatches.run(seeded(fields), results))
 
   defp answer("migrations", fields, results),
     do: with(:ok <- compiled(results), do: Aiex.Migrations.run(fields, results))
@@ -89,6 +90,12 @@ defmodule Mix.Tasks.Aiex.Serve do
 
     with :ok <- dependencies(),
          do: Aiex.Compile.run({:whole, again == "again"}, nowhere, claim, results)
+  end
+
+  defp seeded(fields) do
+    {seeds, fields} = Enum.split_with(fields, &String.starts_with?(&1, "\0seed "))
+    Process.put(:seeds, for("\0seed " <> seed <- seeds, do: String.to_integer(seed)))
+    fields
   end
 
   defp compiled(results) do
@@ -138,6 +145,7 @@ defmodule Mix.Tasks.Aiex.Run do
 
   @impl true
   def run([task | arguments]) do
+    Aiex.SettingFiles.stop()
     Aiex.TestDatabase.isolate(task)
     System.argv([task | arguments])
     compiles? = Mix.Project.get() && task in ~w(test compile aiex.elsewhere)

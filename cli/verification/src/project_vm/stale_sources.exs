@@ -117,7 +117,15 @@ defmodule Aiex.StaleSources do
         &String.ends_with?(&1, ".exs")
       )
 
-    {files |> Enum.map(&File.read/1) |> :erlang.phash2(),
+    read =
+      for {:file, path} <- Aiex.SettingFiles.all(),
+          path not in Enum.map(files, &Path.expand/1),
+          Path.basename(path) not in ~w(mix mix.exs mix.lock),
+          File.regular?(path),
+          uniq: true,
+          do: path
+
+    {(files ++ read) |> Enum.map(&File.read/1) |> :erlang.phash2(),
      files |> Enum.map(&Mix.Utils.last_modified/1) |> Enum.max()}
   end
 end

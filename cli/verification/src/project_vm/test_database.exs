@@ -164,7 +164,7 @@ defmodule Aiex.TestDatabase do
       end
 
       # for `drop_databases.exs`, which works also when the project no longer compiles
-      if worker() do
+      if worker() || System.get_env("AIEX_WORKTREE") do
         kept = {adapter, config, :code.get_path()}
         File.write!(history(repo) <> ".storage", :erlang.term_to_binary(kept))
       end

@@ -11,6 +11,12 @@ defmodule Aiex.TestRun do
     System.put_env("AIEX_PROJECT", File.cwd!())
     System.put_env("AIEX_RESULTS", Path.join(results, "tests"))
     Enum.each(@tasks, &Mix.Task.reenable/1)
+
+    # not an option, which would overrule the project's own seed
+    for seed <- Process.get(:seeds, []),
+        Application.get_env(:ex_unit, :seed) == nil,
+        do: Application.put_env(:ex_unit, :seed, seed, persistent: true)
+
     prepare.()
     in_process(fn -> test(files) end)
   end

@@ -99,16 +99,16 @@ defmodule Aiex.VmState do
   end
 
   # Erlang and Elixir keep terms for processes that go on.
-  defp of_runtime?(key) when is_tuple(key) and tuple_size(key) > 0, do: of_runtime?(elem(key, 0))
+  def of_runtime?(key) when is_tuple(key) and tuple_size(key) > 0, do: of_runtime?(elem(key, 0))
 
-  defp of_runtime?(key) when is_atom(key) do
+  def of_runtime?(key) when is_atom(key) do
     :application.get_application(key) in for(
       app <- [:kernel, :stdlib, :elixir, :logger, :mix, :hex],
       do: {:ok, app}
     )
   end
 
-  defp of_runtime?(_key), do: false
+  def of_runtime?(_key), do: false
 
   defp put_back(before, now, put, delete) do
     for {key, value} <- before, Map.fetch(now, key) != {:ok, value}, do: put.(key, value)

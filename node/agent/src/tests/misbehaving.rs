@@ -5,6 +5,7 @@ mod capable;
 use super::harness::{Line, World, end_of, says};
 use crate::{Incoming, Outgoing, Prompt};
 use aiex_contract::{FileChange, ToolOutcome, ToolStatus, Verdict, VerdictStep};
+use aiex_session::StepStatus;
 use aiex_session::{ContentBlock, Event, Task, TurnEnd};
 use serde_json::{Value, json};
 
@@ -141,7 +142,11 @@ fn outcome(name: &str, arguments: &str) -> String {
         obstacle: None,
         tests: None,
         name: "compile".to_owned(),
-        status: if broken { "failed" } else { "passed" }.to_owned(),
+        status: if broken {
+            StepStatus::Failed
+        } else {
+            StepStatus::Passed
+        },
         detail: String::new(),
         duration_ms: 1,
     };

@@ -6,6 +6,7 @@ use crate::html::code::{block, diff, line_counts};
 use crate::html::format::{counted, dollars, person, time};
 use crate::html::markdown::markdown;
 use crate::html::widgets::{CHECK, WARNING, icon};
+use aiex_contract::StepStatus;
 use aiex_contract::{ErrorCode, Event, Recorded, TurnEnd, Usage, Verdict, text_of};
 use aiex_display::{one_line, visible};
 use maud::{Markup, html};
@@ -226,7 +227,7 @@ fn call(window: &EventWindow, recorded: &Recorded) -> Option<Markup> {
     let has_failed = status != "ok"
         || verdict
             .as_ref()
-            .is_some_and(|it| !it.passed() || it.obstacle().is_some());
+            .is_some_and(|it| it.has_failed() || it.obstacle().is_some());
     let diffs = Vec::from_iter(
         changes
             .iter()
@@ -265,14 +266,14 @@ pub(super) fn steps(verdict: &Verdict) -> Markup {
             p.title.warn { (icon(WARNING)) " " b { "This change could not be checked: " } (format!("{:.500}", visible(&obstacle.cause))) }
         }
         ul.row.verdict { @for step in &verdict.steps { li {
-            @match step.status.as_str() {
-                "passed" if step.passed_with_warnings() => { span.warn { (icon(WARNING)) " " (step.name) } }
-                "passed" => { span.fine { (icon(CHECK)) } " " (step.name) span.sr { " passed" } }
-                "failed" => { b.bad { (icon(WARNING)) " " (step.name) " failed" } }
+            @match step.status {
+                StepStatus::Passed if step.passed_with_warnings() => { span.warn { (icon(WARNING)) " " (step.name) } }
+                StepStatus::Passed => { span.fine { (icon(CHECK)) } " " (step.name) span.sr { " passed" } }
+                StepStatus::Failed => { b.bad { (icon(WARNING)) " " (step.name) " failed" } }
                 _ if step.obstacle.is_some() => { span.warn { (step.name) " not checked" } }
                 _ => { span.faint { (step.name) " skipped" } }
             }
-            @if step.obstacle.is_none() && step.status != "failed" {
+            @if step.obstacle.is_none() && step.status != StepStatus::Failed {
                 " " small { (format!("{:.120}", one_line(step.detail.lines().next().unwrap_or_default()))) }
             }
         } } }

@@ -1,6 +1,6 @@
 //! The result of a task: a statement about one tree, with its evidence.
 
-use crate::Verdict;
+use crate::{Verdict, VerdictOutcome};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,44 +61,23 @@ impl TaskResult {
         }
     }
 
-    /// With the reason, unless it passed. Only `parse` and `format` may have been skipped; without Mix, also its steps.
-    pub fn of(verdict: &Verdict, has_mix: bool) -> (Self, String) {
-        let with =
-            |status: &'static str| verdict.steps.iter().filter(move |it| it.status == status);
-        if let Some(step) = with("failed").next() {
-            let test = step.tests.iter().flat_map(|it| it.counted()).next();
-            return (
-                Self::Failed,
-                format!(
-                    "the step `{}` failed{}",
-                    step.name,
-                    test.map(|it| format!(" at {it}")).unwrap_or_default()
-                ),
-            );
-        }
-        let counts = |name: &str| match name {
-            "parse" | "format" => false,
-            "compile" | "tests" => has_mix,
-            _ => true,
-        };
-        let skipped = with("skipped").find(|it| counts(&it.name)).map(|it| {
-            format!(
-                "the step `{}` was skipped: {}",
-                it.name,
-                it.detail.lines().next().unwrap_or_default()
-            )
-        });
-        let nothing = (!with("passed").any(|it| counts(&it.name))).then(|| {
-            "there is no Mix project, project check or --must-pass command to run".to_owned()
-        });
-        match verdict
-            .unfinished()
-            .map(|it| it.cause)
-            .or(skipped)
-            .or(nothing)
-        {
-            Some(reason) => (Self::Unchecked, reason),
-            None => (Self::Passed, String::new()),
+    /// With the reason, unless it passed.
+    pub fn of(verdict: &Verdict) -> (Self, String) {
+        match verdict.outcome() {
+            VerdictOutcome::Passed => (Self::Passed, String::new()),
+            VerdictOutcome::Failed => {
+                let reason = verdict.failed_step().map(|step| {
+                    let test = step.tests.iter().flat_map(|tests| tests.counted()).next();
+                    let place = test.map(|test| format!(" at {test}")).unwrap_or_default();
+                    format!("the step `{}` failed{place}", step.name)
+                });
+                (Self::Failed, reason.unwrap_or_default())
+            }
+            VerdictOutcome::Unchecked(obstacle) => (Self::Unchecked, obstacle.cause),
+            VerdictOutcome::NothingToCheck => (
+                Self::Unchecked,
+                "there is no Mix project, project check or --must-pass command to run".to_owned(),
+            ),
         }
     }
 }
@@ -131,33 +110,5 @@ impl TurnStory {
     /// The model is told to end with its question. The node's remarks follow in blocks of their own.
     pub(super) fn is_question(block: &crate::ContentBlock) -> bool {
         matches!(block, crate::ContentBlock::Text { text } if text.trim_end().trim_end_matches(['*', '_', ')']).ends_with(['?', '？']))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use TaskResult::{Failed, Passed, Unchecked};
-
-    #[test]
-    fn only_steps_that_ran_make_a_pass() {
-        for (steps, has_mix, result) in [
-            ("format:skipped compile:passed tests:passed", true, Passed),
-            ("compile:passed tests:skipped", true, Unchecked),
-            ("compile:passed tests:passed credo:skipped", true, Unchecked),
-            ("tests:skipped credo:failed", true, Failed),
-            (
-                "parse:passed compile:skipped tests:skipped",
-                false,
-                Unchecked,
-            ),
-            ("compile:skipped tests:skipped make:passed", false, Passed),
-        ] {
-            let steps = steps.split(' ').filter_map(|it| it.split_once(':')).map(|(name, status)| serde_json::json!({"name": name, "status": status, "detail": "", "duration_ms": 0}));
-            let verdict =
-                serde_json::from_value(serde_json::json!({"steps": Vec::from_iter(steps)}))
-                    .unwrap();
-            assert_eq!(TaskResult::of(&verdict, has_mix).0, result, "{verdict:?}");
-        }
     }
 }

@@ -245,7 +245,7 @@ impl SentWork {
                 self.outcomes += 1;
                 self.started_call.take_if(|it| it == call_id);
                 if let Some(verdict) = verdict {
-                    let failed = verdict.steps.iter().find(|it| it.status == "failed");
+                    let failed = verdict.failed_step();
                     let unchecked = verdict
                         .unfinished()
                         .map(|it| format!("the last change could not be checked: {}", it.cause));

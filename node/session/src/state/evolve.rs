@@ -321,9 +321,9 @@ impl State {
         forget_oldest(&mut self.finished_calls, |(seq, _)| *seq);
         let text = output.shown();
         let is_error = status != "ok";
-        let mut steps = verdict.iter().flat_map(|it| &it.steps);
-        let failed_step = steps
-            .find(|it| it.status == "failed")
+        let failed_step = verdict
+            .as_ref()
+            .and_then(aiex_contract::Verdict::failed_step)
             .map(|it| it.name.clone());
         if let Some(late) = self.abandoned_calls.remove(call_id) {
             self.replace_result(&late, &text, is_error, failed_step);

@@ -1,5 +1,6 @@
 //! One or more samples of every event and the commands that lead to them.
 
+use aiex_session::StepStatus;
 use aiex_session::{
     Command, Content, ContentBlock, ErrorCode, Event, FileAccess, FileChange, ForkPoint, Operation,
     Refactoring, SessionId, Shown, StopReason, Task, ToolCallIntent, ToolCallOutcome, TurnEnd,
@@ -347,11 +348,11 @@ fn tool_events() -> Vec<(&'static str, Event)> {
         by: text("user:ana"),
         reason: text("fine"),
     };
-    let step = |name: &str, status: &str| VerdictStep {
+    let step = |name: &str, status| VerdictStep {
         obstacle: None,
         tests: None,
         name: text(name),
-        status: text(status),
+        status,
         detail: text(""),
         duration_ms: 12,
     };
@@ -381,7 +382,10 @@ fn tool_events() -> Vec<(&'static str, Event)> {
         ],
         verdict: Some(Verdict {
             warm: false,
-            steps: vec![step("parse", "passed"), step("tests", "skipped")],
+            steps: vec![
+                step("parse", StepStatus::Passed),
+                step("tests", StepStatus::Skipped),
+            ],
         }),
     };
     vec![

@@ -14,7 +14,7 @@ fn the_announced_tools_stay_byte_for_byte() {
     assert_eq!(
         [hash(specs()), hash(few_specs())],
         [
-            "c7090bf5976ea68b9c426a6d164f740a27077b67b496d94ea5129f8221e20336",
+            "cd59953f554b609719ac9811fcc60a77906b84b54a1fbdf0642f45ff450a365c",
             "293d47f149bda8e0575d33b3610a7b9022ea3731b25611ce726863d3284629ed"
         ]
     );

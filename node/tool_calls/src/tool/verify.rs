@@ -1,14 +1,15 @@
-//! Verifies files as they are.
+//! Verifies the working tree against its base.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::{Access, Effect, RunCommand, Terms, definition::Definition, schema::object};
 
-/// The files whose tests are wanted.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Verify {
+    /// Verified even if they are not changed.
+    #[serde(default)]
     pub paths: Vec<String>,
     /// See [`Terms::confirm`].
     #[serde(default)]
@@ -30,13 +31,13 @@ impl Definition for Verify {
     const TOOL: &str = "verify";
     const EFFECT: Effect = Effect::Check;
     const DESCRIPTION: &str =
-        "Verifies files as they are: parse, format, compile, affected tests, migrations.";
+        "Verifies all changes and `paths`: parse, format, compile, affected tests, migrations.";
     const HINT: &str = r#"send one JSON object, like {"paths": ["lib/app.ex"]}"#;
 
     fn schema() -> Value {
         object(
-            &["paths"],
-            json!({"paths": {"type": "array", "items": {"type": "string"}, "minItems": 1}}),
+            &[],
+            json!({"paths": {"type": "array", "items": {"type": "string"}}}),
         )
     }
 

@@ -2,7 +2,7 @@
 
 use crate::Bench;
 use aiex_tools::{
-    Baseline, Config, Executor, Grant, Policy, Requested, SourceTexts, ToolCall, Verdict,
+    BaseTree, Config, Executor, Grant, Policy, Purpose, Requested, SourceTexts, ToolCall, Verdict,
 };
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -73,24 +73,19 @@ impl Checkout {
     /// Runs the whole suite, which fills the test map.
     pub(super) fn record(&self) -> Result<()> {
         let all = Requested {
-            baseline: Baseline::None,
-            all_tests: true,
-            other_paths: vec!["mix.exs".into()],
-            in_place: true,
+            paths: vec![".".into()],
+            ..Requested::new(Purpose::WholeSuite, BaseTree::default())
         };
-        let mut verdict = self.executor()?.verify_changes(&[], all.clone())?;
-        if !verdict.passed() {
+        let mut verdict = self.executor()?.verify_changes(&all)?;
+        if verdict.has_failed() {
             // a flaky file gets a second chance
-            verdict = self.executor()?.verify_changes(
-                &[],
-                Requested {
-                    all_tests: false,
-                    ..all
-                },
-            )?;
+            verdict = self.executor()?.verify_changes(&Requested {
+                purpose: Purpose::Request,
+                ..all
+            })?;
         }
         ensure!(
-            verdict.passed() && verdict.obstacle().is_none(),
+            !verdict.has_failed() && verdict.obstacle().is_none(),
             "the suite does not pass: {verdict:?}"
         );
         Ok(())
@@ -99,7 +94,12 @@ impl Checkout {
     /// A model's turn in a new session: each text in turn, then the last check if a node would ask for one. Gives each
     /// verdict with its seconds.
     pub(super) fn turn(&self, path: &str, texts: &[String]) -> Result<Vec<(Verdict, f64)>> {
-        let executor = self.executor()?;
+        let store = aiex_checkpoints::Config {
+            root: self.root.clone(),
+            store: self.state.join("checkpoints"),
+            hidden: Vec::new(),
+        };
+        let executor = self.executor()?.keeping_checkpoints_in(Some(store));
         executor.begin_turn(
             &self.calls.get().to_string(),
             1,
@@ -111,11 +111,12 @@ impl Checkout {
         let call = |name: &str, arguments: Value| {
             self.calls.update(|it| it + 1);
             let begun = Instant::now();
-            let outcome = executor.run(&ToolCall {
+            let call = ToolCall {
                 call_id: format!("{name}-{}", self.calls.get()),
                 name: name.to_owned(),
                 arguments: arguments.to_string(),
-            });
+            };
+            let (outcome, _) = executor.with_checkpoint(&call, None, || executor.run(&call));
             anyhow::Ok((
                 outcome.verdict.context(outcome.output)?,
                 begun.elapsed().as_secs_f64(),
@@ -126,7 +127,10 @@ impl Checkout {
             .iter()
             .map(|it| call("write_file", json!({"path": path, "content": it})))
             .collect::<Result<_>>()?;
-        if verdicts.last().is_some_and(|it| it.0.warm && it.0.passed()) {
+        if verdicts
+            .last()
+            .is_some_and(|it| it.0.warm && !it.0.has_failed())
+        {
             verdicts.push(call("verify", json!({"paths": [path], "confirm": true}))?);
         }
         Ok(verdicts)

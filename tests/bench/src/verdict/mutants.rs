@@ -160,7 +160,7 @@ impl Tried<'_> {
         self.verdict
             .unfinished()
             .is_none()
-            .then(|| self.verdict.passed())
+            .then(|| !self.verdict.has_failed())
     }
 }
 

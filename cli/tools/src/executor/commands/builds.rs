@@ -26,12 +26,17 @@ impl Executor {
 
     /// Brings our build up to the developer's; true when dependencies have changed. Needs the build lock.
     pub(super) fn follow_build(&self, project: &WorkspacePath, environment: &str) -> Result<bool> {
-        self.follow(
-            project,
-            environment,
-            self.developers_build(project, environment),
-            true,
-        )
+        self.worktrees().take_dependencies(project);
+        match self.developers_build(project, environment) {
+            // its own modules may hold the paths of the main checkout
+            None => self.follow(
+                project,
+                environment,
+                self.worktrees().main_build(project, environment),
+                false,
+            ),
+            own => self.follow(project, environment, own, true),
+        }
     }
 
     /// The same for the build of copies, which starts from ours.
@@ -50,6 +55,7 @@ impl Executor {
             build,
             project: root.location().join(self.owner(project).as_str()),
             seed,
+            main_project: self.worktrees().main_project(project),
             dependencies: self
                 .dependencies(project)
                 .map(|it| root.location().join(it.as_str())),

@@ -32,8 +32,6 @@ const PRIVATE_BYTES_MAX: u64 = 64 << 10;
 
 /// The sources at one moment.
 pub(super) struct Sources {
-    /// When each file that is no text was last written.
-    others: BTreeMap<WorkspacePath, Option<std::time::SystemTime>>,
     texts: BTreeMap<WorkspacePath, String>,
     ignored: BTreeSet<PathBuf>,
     /// Hashes of the ignored files that lie beside sources, such as `.env`.
@@ -54,7 +52,6 @@ pub(super) struct Effects {
     left_out: usize,
     complete: bool,
     made_git: bool,
-    has_changed_binary: bool,
 }
 
 impl Sources {
@@ -62,7 +59,7 @@ impl Sources {
     pub(super) fn take(root: &Root) -> Self {
         let mut snapshot = Self {
             texts: BTreeMap::new(),
-            others: BTreeMap::new(),
+
             ignored: BTreeSet::new(),
             private: BTreeSet::new(),
             complete: false,
@@ -93,11 +90,6 @@ impl Sources {
             if let Ok(file) = root.read_text(path) {
                 bytes += file.content.len();
                 snapshot.texts.insert(path.clone(), file.content);
-            } else {
-                let file = root.location().join(path.as_str()).symlink_metadata();
-                snapshot
-                    .others
-                    .insert(path.clone(), file.and_then(|it| it.modified()).ok());
             }
         }
         snapshot.complete = !found.truncated;
@@ -115,10 +107,6 @@ impl Sources {
             left_out: 0,
             complete: self.complete && after.complete,
             made_git: after.has_git && !self.has_git,
-            has_changed_binary: self
-                .others
-                .iter()
-                .any(|(path, time)| after.others.get(path) != Some(time)),
         };
         if !effects.complete {
             // a file missing from a cut snapshot was not created or deleted
@@ -163,11 +151,6 @@ impl Sources {
 }
 
 impl Effects {
-    /// True when undoing the changes gives the sources as they were.
-    pub(super) fn are_all_known(&self) -> bool {
-        self.complete && self.left_out == 0 && !self.has_changed_binary
-    }
-
     /// Keeps the changes that are the command's or may be, as far as they fit into an answer.
     pub(super) fn attribute(&mut self, writers: Option<&Writers>) {
         self.copies

@@ -6,10 +6,10 @@ use aiex_contract::{ExtraAccess, Need, PlannedCommit, PlannedEffect};
 use aiex_tool_calls::{Commit, RunCommand};
 
 use super::{
-    super::{Executor, outcome_builder::OutcomeBuilder},
+    super::outcome_builder::OutcomeBuilder,
     changed_files::Sources,
     exchange::Exchange,
-    read_git::output_of,
+    read_git::{ProjectGit, output_of},
 };
 use crate::{
     Attendance, ToolOutcome,
@@ -59,7 +59,7 @@ pub(super) struct PersonalGit {
     setup: Option<GitSetup>,
 }
 
-impl Executor {
+impl ProjectGit<'_> {
     pub(in crate::executor) fn plan_commit(&self, wanted: &Commit) -> Result<PlannedCommit> {
         self.plan_commit_with(wanted, &self.personal_git()?)
     }
@@ -72,23 +72,25 @@ impl Executor {
         let mut trail = AccessLog::default();
         // a hook may format files
         let before = self
+            .tools
             .approved()
             .is_outside()
-            .then(|| Sources::take(self.workspace.project()));
+            .then(|| Sources::take(self.tools.workspace.project()));
         let made = self
+            .tools
             .claim_needs(&mut trail)
             .and_then(|_| self.make_commit(wanted, key));
-        let effects = before.map(|it| self.effects_since(it, None));
+        let effects = before.map(|it| self.tools.effects_since(it, None));
         effects.iter().for_each(|it| it.record(&mut trail));
         let mut outcome = match made {
             Ok(told) => {
-                trail.allowed_with("execute", "git commit", self.tier_note(), 0);
+                trail.allowed_with("execute", "git commit", self.tools.tier_note(), 0);
                 OutcomeBuilder::ok(told, trail)
             }
             Err(Error::Outdated) => return Err(Error::Outdated),
             // a hook's output is not for the audit log
             Err(error) if effects.is_some() => {
-                trail.allowed_with("execute", "git commit", self.tier_note(), 0);
+                trail.allowed_with("execute", "git commit", self.tools.tier_note(), 0);
                 OutcomeBuilder::error(&error, trail)
             }
             Err(error) => {
@@ -122,7 +124,7 @@ impl Executor {
         let cause = (wanted.message.is_some() && setup.signs())
             .then_some("commit.gpgsign is on")
             .or(has_filters.then_some("a file needs a filter such as Git LFS or git-crypt"));
-        match (cause, self.check_need(&Need::Outside)) {
+        match (cause, self.tools.check_need(&Need::Outside)) {
             (None, _) if hooks.is_empty() => {}
             (Some(cause), Err(error)) => {
                 return Err(Error::Uncommitted {
@@ -131,7 +133,7 @@ impl Executor {
                 });
             }
             (_, Ok(()))
-                if cause.is_some() || self.config.policy.attendance == Attendance::Asked =>
+                if cause.is_some() || self.tools.config.policy.attendance == Attendance::Asked =>
             {
                 access.needs.push(Need::Outside);
                 access.notes.extend(has_filters.then(|| FILTERS.to_owned()));
@@ -192,15 +194,20 @@ impl Executor {
     fn make_commit(&self, wanted: &Commit, key: &CallKey) -> Result<String> {
         let mut git = self.personal_git()?;
         let plan = self.plan_commit_with(wanted, &git)?;
-        let shown = self.prepared.as_ref().map(|it| &it.effect);
+        let shown = self.tools.prepared.as_ref().map(|it| &it.effect);
         if shown.map_or(plan.access.is_outside(), |it| {
             *it != PlannedEffect::Commit(plan.clone())
         }) {
             return Err(Error::Outdated);
         }
-        self.ledger
+        self.tools
+            .ledger
             .intend(key, &Intent::Command { repeatable: false })?;
-        let directories = self.git_directories().into_iter().filter(|it| it.is_dir());
+        let directories = self
+            .tools
+            .git_directories()
+            .into_iter()
+            .filter(|it| it.is_dir());
         git.job
             .mounts
             .extend(directories.map(|it| Mount::same(it, Access::Write)));
@@ -289,13 +296,14 @@ impl Executor {
         if !is_own {
             return self.run_git_script(job, SCRIPT, words);
         }
-        let exchange = Exchange::new(self.sandbox().place())?;
+        let exchange = Exchange::new(self.tools.sandbox().place())?;
         words.splice(
             ..0,
             ["sh", "-c", SCRIPT, "sh", &exchange.shown()].map(str::to_owned),
         );
         Ok((
-            self.run_outside(&RunCommand::of_words(words), "git commit")?,
+            self.tools
+                .run_outside(&RunCommand::of_words(words), "git commit")?,
             exchange,
         ))
     }
@@ -306,7 +314,7 @@ impl Executor {
         for setting in setup.iter().flat_map(GitSetup::values) {
             git_query::add_setting(&mut job.env, &setting.key, setting.value.clone());
         }
-        let variables = &self.config.variables;
+        let variables = &self.tools.config.variables;
         job.env
             .extend(variables.clone().into_iter().filter(|(name, _)| {
                 name == "TZ"

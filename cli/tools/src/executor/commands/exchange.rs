@@ -1,7 +1,8 @@
 //! The directory in which one VM leaves its results, and what a job needs to load our scripts into that VM.
 
-use std::{fs, io::Read, path::Path};
+use std::{fs, io::Read, os::unix::fs::PermissionsExt, path::Path};
 
+use aiex_checkpoints::Blob;
 use rustix::{
     io::Errno,
     process::{Pid, test_kill_process},
@@ -10,8 +11,10 @@ use rustix::{
 use super::super::Executor;
 use crate::{
     build_seed::names,
+    compiled_modules::content,
     confined_directory::Root,
     error::{Error, Result},
+    file_copy::COPY_BYTES_MAX,
     path::WorkspacePath,
     sandbox::{Access, Job, Mount},
 };
@@ -60,6 +63,30 @@ impl Exchange {
             .read_to_end(&mut bytes)
             .ok()?;
         Some(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// A list that Git wrote with `-z`.
+    pub(super) fn names(&self, name: &str) -> Vec<String> {
+        self.text(name)
+            .unwrap_or_default()
+            .split_terminator('\0')
+            .map(str::to_owned)
+            .collect()
+    }
+
+    /// A file or link that Git checked out there.
+    pub(super) fn blob(&self, name: &str) -> Option<Blob> {
+        let root = Root::open(self.place.path(), false).ok()?;
+        let path = WorkspacePath::root().child(name);
+        if let Some(target) = root.read_link(&path) {
+            return Some(Blob::Link(target));
+        }
+        let file = fs::File::from(root.open_file(&path).ok()?);
+        let is_executable = file.metadata().ok()?.permissions().mode() & 0o100 != 0;
+        Some(Blob::File {
+            bytes: content(file, COPY_BYTES_MAX)?,
+            is_executable,
+        })
     }
 
     /// The lines of `project_vm/needs.exs`.

@@ -2,9 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::{super::Executor, read_git::output_of};
+use super::{
+    exchange::Exchange,
+    read_git::{ProjectGit, output_of},
+};
 use crate::{
-    FileChange, UnmergedCommits,
+    BaseTree, FileChange, UnmergedCommits,
     error::{Error, Result},
     git_query,
     path::WorkspacePath,
@@ -16,7 +19,7 @@ names --cached >"$1/staged" && names >"$1/unstaged""#;
 
 const VERSIONS_MAX: usize = 400;
 
-impl Executor {
+impl ProjectGit<'_> {
     /// # Errors
     /// Without a repository or a sandbox.
     pub fn unmerged_commits(&self) -> Result<UnmergedCommits> {
@@ -66,11 +69,7 @@ impl Executor {
         base: &str,
         mut is_wanted: impl FnMut(&str) -> bool,
     ) -> Result<(Vec<FileChange>, Vec<String>)> {
-        let own = self.own_directories_in_project();
-        let mut words = git_query::pathspecs("", own.iter().map(String::as_str));
-        base.clone_into(&mut words[0]);
-        let (finished, exchange) = self.run_git_script(self.personal_git()?.job, SCRIPT, words)?;
-        output_of(finished)?;
+        let exchange = self.export_changed(base)?;
         let lists = ["new", "old", "removed"].map(|it| exchange.text(it).unwrap_or_default());
         let [new, old, removed] = lists
             .each_ref()
@@ -82,8 +81,8 @@ impl Executor {
             let is_text = before
                 .as_ref()
                 .map_or(!old.contains(path), |it| !it.contains('\0'));
-            let after =
-                WorkspacePath::parse(path).and_then(|it| self.workspace.project().read_text(&it));
+            let after = WorkspacePath::parse(path)
+                .and_then(|it| self.tools.workspace.project().read_text(&it));
             let after = match after {
                 // it may still be there, ignored
                 _ if is_text && removed.contains(path) && !new.contains(path) => None,
@@ -106,6 +105,32 @@ impl Executor {
             }
         }
         Ok((changes, others))
+    }
+
+    /// The commit at which `HEAD` parted from `base`.
+    ///
+    /// # Errors
+    /// As [`Self::changes_since`].
+    pub fn base_since(&self, base: &str) -> Result<BaseTree> {
+        let exchange = self.export_changed(base)?;
+        let prefix = exchange.text("prefix").unwrap_or_default();
+        let paths = ["new", "old"]
+            .into_iter()
+            .flat_map(|list| exchange.names(list));
+        let before =
+            |path: &str| exchange.blob(&format!("before/{}{path}", prefix.trim_end_matches('\n')));
+        Ok(BaseTree::whole(
+            paths.map(|path| (path.clone(), before(&path))).collect(),
+        ))
+    }
+
+    fn export_changed(&self, base: &str) -> Result<Exchange> {
+        let own = self.own_directories_in_project();
+        let mut words = git_query::pathspecs("", own.iter().map(String::as_str));
+        base.clone_into(&mut words[0]);
+        let (finished, exchange) = self.run_git_script(self.personal_git()?.job, SCRIPT, words)?;
+        output_of(finished)?;
+        Ok(exchange)
     }
 
     /// The files whose staged change is not what the working tree has.

@@ -10,7 +10,7 @@ use std::{
 use aiex_contract::{ExtraAccess, Need};
 use aiex_tool_calls::{RunCommand, edit::unified_diff, plain_commands};
 
-use super::{super::Executor, exchange::Exchange};
+use super::{exchange::Exchange, read_git::ProjectGit};
 use crate::{
     Policy,
     error::{Error, Result},
@@ -43,12 +43,12 @@ const ONLY_AT_TOP: &str = r#"#!/bin/sh
 echo "$PWD is another repository; this needs \`outside\`" >&2
 exit 1"#;
 
-impl Executor {
+impl ProjectGit<'_> {
     pub(super) fn git_setup(&self) -> Option<GitSetup> {
         GitSetup::read(
-            &self.config.project_root,
-            &self.git_directories(),
-            &self.config.variables,
+            &self.tools.config.project_root,
+            &self.tools.git_directories(),
+            &self.tools.config.variables,
         )
     }
 
@@ -80,13 +80,14 @@ impl Executor {
                 .env
                 .iter()
                 .all(|(name, value)| name == "GIT_EDITOR" && has("true :", value))
-            && self.sandbox().tier() == Tier::Bubblewrap
-            && !self.rules.are_binding
-            && setup.top == self.config.project_root
+            && self.tools.sandbox().tier() == Tier::Bubblewrap
+            && !self.tools.rules.are_binding
+            && setup.top == self.tools.config.project_root
             && setup.is_imitated()
             && setup.hooks(&[&words[0]]).is_empty()
             && !(makes_commits(&words[0]) && (setup.signs() || self.rebase_starts_programs()));
-        let plain = self.under(&aiex_contract::Restrictions::default());
+        let unrestricted = self.tools.under(&aiex_contract::Restrictions::default());
+        let plain = unrestricted.git();
         let job = fits.then(|| plain.git_job())?.ok()?;
         let exists = |branch| {
             plain
@@ -138,7 +139,7 @@ impl Executor {
 
     fn guarded_files(&self) -> Vec<PathBuf> {
         let protected = walk(
-            self.workspace.project(),
+            self.tools.workspace.project(),
             &WorkspacePath::root(),
             WalkFilter::Sources,
         )
@@ -147,7 +148,7 @@ impl Executor {
         let protected = protected
             .iter()
             .filter(|it| it.as_str() != ".git")
-            .map(|it| self.config.project_root.join(it.as_str()));
+            .map(|it| self.tools.config.project_root.join(it.as_str()));
         protected
             .chain(
                 self.settings_mounts()
@@ -160,7 +161,8 @@ impl Executor {
 
     /// True when the person began a rebase with `--exec` or `--gpg-sign`.
     fn rebase_starts_programs(&self) -> bool {
-        self.git_directories()
+        self.tools
+            .git_directories()
             .iter()
             .map(|it| it.join("rebase-merge"))
             .any(|state| {
@@ -180,11 +182,11 @@ impl Executor {
         watch: Option<&WriteWatch>,
     ) -> Result<Finished> {
         let words = self.sandboxed_git_words(wanted).ok_or(Error::Outdated)?;
-        let (root, mut job) = (self.workspace.project(), self.personal_git()?.job);
+        let (root, mut job) = (self.tools.workspace.project(), self.personal_git()?.job);
         for mount in job.mounts.iter_mut().filter(|it| it.to == root.location()) {
             mount.access = Access::Write;
         }
-        let programs = Exchange::new(self.sandbox().place())?;
+        let programs = Exchange::new(self.tools.sandbox().place())?;
         let starter = format!("{}/git", programs.shown());
         fs::write(&starter, ONLY_AT_TOP)
             .and_then(|()| fs::set_permissions(&starter, PermissionsExt::from_mode(0o700)))
@@ -194,7 +196,7 @@ impl Executor {
             ("AIEX_TOP", root.location().to_owned()),
             (
                 "AIEX_GIT",
-                self.path_inside().find("git").unwrap_or_default(),
+                self.tools.path_inside().find("git").unwrap_or_default(),
             ),
         ];
         job.env
@@ -205,7 +207,12 @@ impl Executor {
             .chain([programs.shown().into(), root.location().join(".git")]);
         job.mounts
             .extend(kept.map(|it| Mount::same(it, Access::Read)));
-        for directory in self.git_directories().into_iter().filter(|it| it.is_dir()) {
+        for directory in self
+            .tools
+            .git_directories()
+            .into_iter()
+            .filter(|it| it.is_dir())
+        {
             job.mounts.push(Mount::same(&directory, Access::Write));
             let kept = ["config", "config.worktree", "hooks"].map(|it| directory.join(it));
             job.mounts.extend(
@@ -227,10 +234,11 @@ impl Executor {
         job.arguments = words;
         job.write_watch = watch.map(WriteWatch::socket);
         job.time_limit = self
+            .tools
             .config
             .policy
             .command_limit(wanted.timeout_ms, Policy::COMMAND_MAX);
-        self.sandbox().run(&job, &|_| {})
+        self.tools.sandbox().run(&job, &|_| {})
     }
 
     pub(super) fn describe_git_commands(&self, parts: &[Vec<String>], access: &mut ExtraAccess) {
@@ -291,17 +299,14 @@ impl Executor {
             let name = path.rsplit('/').next().unwrap_or(path);
             places
                 .iter()
-                .any(|it| self.config.project_root.join(path).starts_with(it))
+                .any(|it| self.tools.config.project_root.join(path).starts_with(it))
                 || !names.is_empty()
                     && (names.contains(&name)
                         || scripts.contains(name)
                         || has(READ_BY_HOOKS, name)
                         || scripts.contains("mix ") && has(READ_BY_MIX, name))
         };
-        let mut changes = self
-            .session_record()
-            .map(|it| self.session_originals(&it))
-            .unwrap_or_default();
+        let mut changes = self.tools.session_changes();
         changes.retain(|it| it.before != it.after && concerns_hooks(&it.path));
         changes.sort_by(|one, other| one.path.cmp(&other.path));
         let paths = Vec::from_iter(changes.iter().map(|it| it.path.as_str()));
@@ -318,9 +323,9 @@ impl Executor {
     /// A command can make such a repository, and Git obeys its settings when it looks for changes there.
     fn programs_of_inner_repositories(&self) -> impl Iterator<Item = String> {
         let (root, found) = (
-            &self.config.project_root,
+            &self.tools.config.project_root,
             walk(
-                self.workspace.project(),
+                self.tools.workspace.project(),
                 &WorkspacePath::root(),
                 WalkFilter::Sources,
             )
@@ -331,10 +336,13 @@ impl Executor {
             .into_iter()
             .filter(|it| it.as_str().ends_with("/.git"))
             .filter_map(|path| {
-                let programs =
-                    GitSetup::read(root, &[root.join(path.as_str())], &self.config.variables)?
-                        .programs_of_repository()
-                        .join(", ");
+                let programs = GitSetup::read(
+                    root,
+                    &[root.join(path.as_str())],
+                    &self.tools.config.variables,
+                )?
+                .programs_of_repository()
+                .join(", ");
                 (!programs.is_empty())
                     .then(|| format!("The settings in {path} name programs: {programs}."))
             })
@@ -342,12 +350,13 @@ impl Executor {
 
     /// Keeps hooks, deny lists and settings that lie in the working tree read-only, and the directories above them in place.
     pub(super) fn settings_mounts(&self) -> Vec<Mount> {
-        let root = &self.config.project_root;
+        let root = &self.tools.config.project_root;
         let is_inside =
             |it: &&Path| it.starts_with(root) && it != root && !it.starts_with(root.join(".git"));
         let mut places = self.git_setup().map(|it| it.places()).unwrap_or_default();
         places.extend(
-            self.config
+            self.tools
+                .config
                 .policy
                 .guarded_settings
                 .iter()

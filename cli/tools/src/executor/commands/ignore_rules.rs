@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 use aiex_project_files::InstalledGit;
 
-use super::super::Executor;
+use super::read_git::ProjectGit;
 use crate::{
     error::{Error, Result},
     git_query,
@@ -13,7 +13,7 @@ use crate::{
     walk::{WalkFilter, walk},
 };
 
-impl Executor {
+impl ProjectGit<'_> {
     pub(super) fn with_ignore_rules(&self, mut job: Job) -> Result<Job> {
         if let Some(file) = self.ignore_file()? {
             git_query::add_setting(
@@ -27,12 +27,16 @@ impl Executor {
     }
 
     fn ignore_file(&self) -> Result<Option<PathBuf>> {
-        let (root, directories) = (&self.config.project_root, self.git_directories());
+        let (root, directories) = (
+            &self.tools.config.project_root,
+            self.tools.git_directories(),
+        );
         let top = directories.first().and_then(|it| it.parent());
-        let Some(top) = top.filter(|_| self.sandbox().tier() != Tier::Container) else {
+        let Some(top) = top.filter(|_| self.tools.sandbox().tier() != Tier::Container) else {
             return Ok(None);
         };
-        let git = InstalledGit::find(root).map(|it| it.with_variables(&self.config.variables));
+        let git =
+            InstalledGit::find(root).map(|it| it.with_variables(&self.tools.config.variables));
         let settings = git
             .and_then(|it| it.ignore_settings(top))
             .unwrap_or_default();
@@ -46,7 +50,7 @@ impl Executor {
         // that file may be anything, such as a private key, so the sandbox gets only its effect
         let inside = root.strip_prefix(top).unwrap_or(root);
         let ignored = walk(
-            self.workspace.project(),
+            self.tools.workspace.project(),
             &WorkspacePath::root(),
             WalkFilter::Sources,
         )?
@@ -56,7 +60,7 @@ impl Executor {
                 .iter()
                 .map(|it| literal_rule(&inside.join(it.as_str()).to_string_lossy())),
         );
-        let list = self.config.state_dir.join("sandbox/ignored");
+        let list = self.tools.config.state_dir.join("sandbox/ignored");
         if !fs::read_to_string(&list).is_ok_and(|it| it == rules) {
             aiex_atomic_file::replace(&list, rules.as_bytes())
                 .map_err(|error| Error::io("preparing the sandbox", error))?;

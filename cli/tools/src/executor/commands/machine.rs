@@ -21,7 +21,8 @@ use aiex_verification::{
 /// A version manager answers within a second; a machine under load gets more.
 const QUESTION_LIMIT: Duration = Duration::from_secs(30);
 /// Passed without a grant. Database drivers take the user's name for a default.
-const HARMLESS: [&str; 5] = [
+const HARMLESS: [&str; 6] = [
+    "CI",
     "USER",
     "LOGNAME",
     "TZ",

@@ -23,7 +23,7 @@ use crate::{
     sandbox::{Finished, Job, ResidentProcess},
     walk::{WalkFilter, walk},
 };
-use aiex_verification::project_vm::{PROGRESS, REDIRECTION, Verb, VmStatus};
+use aiex_verification::project_vm::{PROGRESS, REDIRECTION, SEED_FIELD, Verb, VmStatus};
 
 /// A VM without a request ends after this.
 const IDLE: Duration = Duration::from_secs(300);
@@ -382,10 +382,17 @@ pub(super) fn ended() -> Error {
 
 /// The line for the record of accesses.
 fn shown_line(request: &MixRequest<'_>) -> String {
+    let fields = Vec::from_iter(
+        request
+            .fields
+            .iter()
+            .map(String::as_str)
+            .filter(|field| !field.starts_with(SEED_FIELD)),
+    );
     let mut line = format!("mix {}", request.verb.name());
     if request.verb == Verb::Test {
-        line = format!("{line} {}", request.fields.join(" "));
-    } else if let (Verb::Batches, [_, _, batches @ ..]) = (request.verb, &request.fields[..]) {
+        line = format!("{line} {}", fields.join(" "));
+    } else if let (Verb::Batches, [_, _, batches @ ..]) = (request.verb, &fields[..]) {
         line = aiex_verification::output_sanitizing::clip(
             format!("mix test {}", batches.join(" ").replace('\0', " ")),
             LINE_BYTES_MAX,

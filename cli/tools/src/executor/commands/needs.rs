@@ -28,7 +28,7 @@ impl Executor {
         if self.runs_read_only(wanted) {
             return Ok(access);
         }
-        let (parts, git) = (wanted.parts(), self.git_need(wanted));
+        let (parts, git) = (wanted.parts(), self.git().git_need(wanted));
         let asked = wanted.needs.iter().map(|need| match need {
             // any other program could write Git's configuration, too
             Need::Git => Ok(git.clone().unwrap_or(Need::Outside)),
@@ -63,7 +63,7 @@ impl Executor {
         access.needs = Vec::from_iter(needs);
         if access.is_outside() {
             access.needs = vec![Need::Outside];
-            self.describe_git_commands(&parts, &mut access);
+            self.git().describe_git_commands(&parts, &mut access);
         }
         Ok(access)
     }

@@ -2,14 +2,16 @@
 
 use std::{
     fs::{self, File},
-    os::unix::fs::symlink,
+    os::unix::fs::{PermissionsExt, symlink},
     path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering},
 };
 
+use aiex_checkpoints::{Blob, Overlay};
+
 use super::{super::Executor, sandbox_job_builder::Start};
 use crate::{
-    FileChange,
+    Root,
     error::{Error, Result},
     file_copy::{COPY_BYTES_MAX, copy_file, copy_tree, relative_link},
     path::WorkspacePath,
@@ -87,29 +89,53 @@ impl Copy {
         self.place.path().join("run")
     }
 
-    /// Puts a file into the copied tree, over the copied one if there is one.
+    /// Puts a file into the copied tree, over the copied one if there is one. Follows no link.
     pub(super) fn put(&self, path: &WorkspacePath, content: &str) -> Result<()> {
+        Root::open(&self.tree(), true)?.write_text(path, content, None, ".aiex-trial.tmp")
+    }
+
+    /// Only before the links are made, as it would follow them.
+    fn write(&self, path: &WorkspacePath, bytes: &[u8], is_executable: bool) -> Result<()> {
         let target = self.tree().join(path.as_str());
+        let mode = fs::Permissions::from_mode(if is_executable { 0o755 } else { 0o644 });
         let written = target
             .parent()
             .map_or(Ok(()), fs::create_dir_all)
-            .and_then(|()| fs::write(&target, content));
+            .and_then(|()| fs::write(&target, bytes))
+            .and_then(|()| fs::set_permissions(&target, mode));
         written.map_err(|error| Error::io(format!("writing {path} into the copy"), error))
     }
 
-    /// The same after project code has run there: follows no link.
-    pub(super) fn replace(&self, path: &WorkspacePath, content: &str) -> Result<()> {
-        crate::Root::open(&self.tree(), true)?.write_text(path, content, None, ".aiex-trial.tmp")
-    }
-
-    /// Takes a file out of the copied tree, if it is there.
-    fn remove(&self, path: &WorkspacePath) -> Result<()> {
-        match fs::remove_file(self.tree().join(path.as_str())) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-                Err(Error::io(format!("removing {path} from the copy"), error))
+    /// Adds what the overlay has, and the links of the working tree.
+    fn complete(&self, root: &Root, links: &[WorkspacePath], overlay: &Overlay) -> Result<()> {
+        let links = links
+            .iter()
+            .filter(|path| !overlay.contains_key(path.as_str()));
+        let mut links =
+            Vec::from_iter(links.filter_map(|path| Some((path.clone(), root.read_link(path)?))));
+        // a file outside of the project or in its dependencies is not copied
+        let is_copied = |path: &&String| !path.split('/').any(|name| LEFT_OUT.contains(&name));
+        for path in overlay
+            .keys()
+            .filter(is_copied)
+            .flat_map(|path| WorkspacePath::parse(path))
+        {
+            match overlay.get(path.as_str()).and_then(Option::as_ref) {
+                Some(_) if matches!(root.open_file(&path), Err(Error::Restricted { .. })) => {
+                    self.write(&path, &[], false)?;
+                }
+                Some(Blob::File {
+                    bytes,
+                    is_executable,
+                }) => self.write(&path, bytes, *is_executable)?,
+                Some(Blob::Link(target)) => links.push((path, target.clone())),
+                None => {}
             }
-            _ => Ok(()),
         }
+        let tree = Root::open(&self.tree(), true)?;
+        links
+            .iter()
+            .try_for_each(|(path, target)| tree.link(path, target))
     }
 
     fn is_elsewhere(&self) -> bool {
@@ -122,19 +148,9 @@ impl Copy {
 }
 
 impl Executor {
-    /// The project as it was before changes: what is wrong there, they did not bring.
-    pub(super) fn copy_before(&self, changes: &[FileChange]) -> Result<Copy> {
-        let copy = self.copy_project()?;
-        for change in changes {
-            let Ok(path) = WorkspacePath::parse(&change.path) else {
-                continue; // outside of the project, so not copied
-            };
-            match &change.before {
-                Some(before) => copy.put(&path, before)?,
-                None => copy.remove(&path)?,
-            }
-        }
-        Ok(copy)
+    /// A tree of the base: what is wrong there, the change did not bring.
+    pub(super) fn copy_before(&self, tree: &Overlay) -> Result<Copy> {
+        self.copy_with(CopyPurpose::Trial, tree)
     }
 
     /// Where commands see the project, or a copy. That is shown at the project's own place where possible: same paths in
@@ -235,7 +251,7 @@ impl Executor {
             let (parent, name) = place
                 .split_last()
                 .unwrap_or((WorkspacePath::root(), "deps"));
-            let parent = crate::Root::open(&copy.tree(), true)?.open_directory(&parent)?;
+            let parent = Root::open(&copy.tree(), true)?.open_directory(&parent)?;
             rustix::fs::unlinkat(&parent, name, rustix::fs::AtFlags::empty()).ok();
             rustix::fs::renameat(rustix::fs::CWD, &staged, &parent, name).map_err(failed)
         };
@@ -293,6 +309,10 @@ impl Executor {
     }
 
     pub(super) fn copy_beneath(&self, purpose: CopyPurpose) -> Result<Copy> {
+        self.copy_with(purpose, &Overlay::new())
+    }
+
+    fn copy_with(&self, purpose: CopyPurpose, overlay: &Overlay) -> Result<Copy> {
         let failed = |error| Error::io("copying the project", error);
         let (runs, name) = (self.sandbox().place(), purpose.name());
         if runs.join(name).exists() {
@@ -322,11 +342,15 @@ impl Executor {
             });
         }
         let mut total = 0;
-        for path in &found.files {
+        for path in found
+            .files
+            .iter()
+            .filter(|path| !overlay.contains_key(path.as_str()))
+        {
             let mut source = match root.open_file(path) {
                 Ok(file) => File::from(file),
                 Err(Error::Restricted { .. }) => {
-                    copy.put(path, "")?;
+                    copy.write(path, &[], false)?;
                     continue;
                 }
                 // closed to us, so also to the project's own commands
@@ -344,6 +368,7 @@ impl Executor {
                 });
             }
         }
+        copy.complete(root, &found.links, overlay)?;
         Ok(copy)
     }
 }

@@ -21,7 +21,18 @@ const EXIT_USAGE: i32 = 129;
 /// Above the project, Git needs these to know what is ignored and what is text.
 const SETTINGS_FILES: [&str; 2] = [".gitignore", ".gitattributes"];
 
+/// The project's repository, under the restrictions of the present call.
+pub struct ProjectGit<'g> {
+    pub(super) tools: &'g Executor,
+}
+
 impl Executor {
+    pub const fn git(&self) -> ProjectGit<'_> {
+        ProjectGit { tools: self }
+    }
+}
+
+impl ProjectGit<'_> {
     pub(in crate::executor) fn read_git(
         &self,
         wanted: &ReadGit,
@@ -30,7 +41,7 @@ impl Executor {
         let line = format!("git {}", wanted.command.name());
         let answer = self.ask_git(wanted);
         let text = answer.inspect_err(|error| trail.refused("read", &line, error))?;
-        trail.allowed_with("read", &line, self.tier_note(), text.len() as u64);
+        trail.allowed_with("read", &line, self.tools.tier_note(), text.len() as u64);
         Ok(text)
     }
 
@@ -99,16 +110,16 @@ impl Executor {
     fn not_looked_at(&self, wanted: &ReadGit, closed: &[String]) -> String {
         let mut text = String::new();
         let reads_tree = matches!(wanted.command, GitQuery::Status | GitQuery::Diff);
-        if reads_tree && self.config.project_root.join(".gitmodules").exists() {
+        if reads_tree && self.tools.config.project_root.join(".gitmodules").exists() {
             text.push_str("[uncommitted changes inside submodules were not looked at]\n");
         }
-        if reads_tree && !self.config.project_root.join(".git").exists() {
+        if reads_tree && !self.tools.config.project_root.join(".git").exists() {
             text.push_str("[the repository's files outside of the project were not looked at]\n");
         }
         if !closed.is_empty() && !matches!(wanted.command, GitQuery::Blame | GitQuery::File) {
             text.push_str(&format!(
                 "[left out by {}: {}]\n",
-                if self.rules.are_binding {
+                if self.tools.rules.are_binding {
                     "the policy"
                 } else {
                     "the deny list"
@@ -120,8 +131,10 @@ impl Executor {
     }
 
     pub(super) fn readable_in_git(&self, path: Option<&str>) -> Result<WorkspacePath> {
-        let root = self.workspace.project();
-        self.rules.check_read(&root.location().join(".git/HEAD"))?;
+        let root = self.tools.workspace.project();
+        self.tools
+            .rules
+            .check_read(&root.location().join(".git/HEAD"))?;
         let Some(given) = path else {
             return Ok(WorkspacePath::root());
         };
@@ -133,11 +146,11 @@ impl Executor {
                 reason: "it is internal to aiex",
             });
         }
-        self.rules.check_read(&place).map(|()| path)
+        self.tools.rules.check_read(&place).map(|()| path)
     }
 
     pub(super) fn closed_patterns(&self) -> Vec<String> {
-        let rules = &self.rules.restrictions.unreadable;
+        let rules = &self.tools.rules.restrictions.unreadable;
         rules.iter().flat_map(|rule| &rule.paths).cloned().collect()
     }
 
@@ -148,7 +161,7 @@ impl Executor {
         script: &str,
         words: Vec<String>,
     ) -> Result<(Finished, Exchange)> {
-        let exchange = Exchange::new(self.sandbox().place())?;
+        let exchange = Exchange::new(self.tools.sandbox().place())?;
         job.program = "sh".into();
         job.mounts
             .push(Mount::same(exchange.shown(), Access::Write));
@@ -160,18 +173,18 @@ impl Executor {
     }
 
     pub(super) fn own_directories_in_project(&self) -> Vec<String> {
-        let root = self.workspace.project();
+        let root = self.tools.workspace.project();
         let relative =
             |it: &Path| Some(it.strip_prefix(root.location()).ok()?.to_str()?.to_owned());
         root.hidden().filter_map(|it| relative(&it)).collect()
     }
 
     pub(super) fn git_job(&self) -> Result<Job> {
-        let root = self.workspace.project();
-        let directories = self.git_directories();
+        let root = self.tools.workspace.project();
+        let directories = self.tools.git_directories();
         let top = directories.first().and_then(|it| it.parent());
         let top = top.ok_or(Error::NoRepository)?;
-        self.check_program("git")?;
+        self.tools.check_program("git")?;
         let above = root.location().ancestors().skip(1);
         let settings = above
             .take_while(|it| it.starts_with(top))
@@ -193,7 +206,9 @@ impl Executor {
             environment: "dev",
             limit: TIME_LIMIT,
         };
-        let mut job = self.plain_job(root.location().to_owned(), &start, mounts)?;
+        let mut job = self
+            .tools
+            .plain_job(root.location().to_owned(), &start, mounts)?;
         // the repository's own settings could name another tree
         let places = [("GIT_WORK_TREE", top), ("GIT_DIR", &top.join(".git"))];
         job.env
@@ -227,7 +242,7 @@ impl Executor {
             arguments: words.into_iter().map(Into::into).collect(),
             ..job.clone()
         };
-        self.run_masked(&job, &|_| {})
+        self.tools.run_masked(&job, &|_| {})
     }
 }
 

@@ -57,7 +57,7 @@ impl Executor {
             }));
         if self.sandbox().can_cover_mounts() {
             if may_write {
-                mounts.extend(self.settings_mounts());
+                mounts.extend(self.git().settings_mounts());
             }
             let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(UNSEARCHED))?;
             mounts.extend(
@@ -75,7 +75,8 @@ impl Executor {
         let hidden = root.hidden().filter(|directory| directory.is_dir());
         mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
         let directory = root.location().join(start.project.as_str());
-        self.with_ignore_rules(self.job(directory, start, mounts)?)
+        self.git()
+            .with_ignore_rules(self.job(directory, start, mounts)?)
     }
 
     fn ignores_tmp(&self) -> bool {
@@ -194,6 +195,13 @@ impl Executor {
                 .worker
                 .clone()
                 .map(|it| ("AIEX_WORKER", it)),
+        );
+        set.extend(
+            self.config
+                .policy
+                .repository
+                .as_ref()
+                .map(|_| ("AIEX_WORKTREE", "1".to_owned())),
         );
         if !self.config.policy.share_test_database {
             // a number, as some projects add it to a port; another one for each checkout

@@ -18,7 +18,7 @@ impl Executor {
     /// Git's state, the Elixir that runs, and the grants. What cannot be found out is left out.
     #[must_use]
     pub fn situation(&self) -> String {
-        let status = self.read_git(
+        let status = self.git().read_git(
             &ReadGit {
                 command: GitQuery::Status,
                 revision: None,

@@ -80,7 +80,7 @@ impl Executor {
             return Ok(None);
         };
         // the last run may have left links in the copy
-        if warm.copy.replace(trial.path, trial.content).is_err() {
+        if warm.copy.put(trial.path, trial.content).is_err() {
             return Ok(None);
         }
         let answer = self.ask_vm(&mut warm.vm, &request, "mix test")?;

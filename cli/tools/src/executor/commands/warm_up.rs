@@ -10,13 +10,13 @@ use crate::{
 use aiex_verification::{is_compiled, project_vm::Verb};
 
 impl Executor {
-    /// After a call that read or wrote a source file, under that call's restrictions; its outcome gets the record.
+    /// After a call that wrote a source file, under that call's restrictions; its outcome gets the record.
     /// The thread ends with its request, or by cancellation.
     pub(in crate::executor) fn warm_up(&self, outcome: &mut ToolOutcome) {
         let files = outcome
             .accesses
             .iter()
-            .filter(|it| it.decision == "allowed" && it.operation != "execute");
+            .filter(|it| it.decision == "allowed" && ["create", "write"].contains(&&*it.operation));
         let sources = files
             .filter(|it| is_compiled(&it.path) && !it.path.split('/').any(|name| name == "deps"));
         let mut projects =

@@ -1,4 +1,4 @@
-//! The end of a worker's test databases.
+//! The end of the test databases of a worker or a worktree.
 
 use std::{fs, path::Path, time::Duration};
 
@@ -21,7 +21,11 @@ impl Executor {
         let Some(worker) = &self.config.policy.worker else {
             return Ok(());
         };
-        let place = self.config.state_dir.join("sandbox");
+        self.drop_databases(&self.config.state_dir.join("sandbox"), worker)
+    }
+
+    /// Those that are noted in the directory of a sandbox, under names that begin with `prefix`.
+    pub(super) fn drop_databases(&self, place: &Path, prefix: &str) -> Result<()> {
         let entries = fs::read_dir(place.join("home"))
             .into_iter()
             .flatten()
@@ -29,7 +33,7 @@ impl Executor {
         let noted = entries.filter(|it| {
             it.file_name()
                 .to_str()
-                .is_some_and(|it| it.starts_with(worker) && it.ends_with(".storage"))
+                .is_some_and(|it| it.starts_with(prefix) && it.ends_with(".storage"))
         });
         let mut words = Vec::from_iter(noted.map(|it| it.path().display().to_string()));
         if words.is_empty() {
@@ -45,8 +49,10 @@ impl Executor {
         };
         let mut job = self.project_job(&start)?;
         // the adapter is in the build of whichever Mix project used it
-        job.mounts
-            .insert(0, Mount::same(place.join("build"), Access::Read));
+        job.mounts.splice(
+            ..0,
+            ["build", "home"].map(|name| Mount::same(place.join(name), Access::Write)),
+        );
         match self.run_job("dropping the test database", &job)? {
             finished if finished.succeeded() => Ok(()),
             finished => Err(Error::io(

@@ -20,7 +20,12 @@ pub(super) fn executor(
         search_path: String::new(),
         variables: BTreeMap::new(),
     });
-    let (name, executor) = (state.name().unwrap(), executor.unwrap());
+    let (name, executor) = (
+        state.name().unwrap(),
+        executor
+            .unwrap()
+            .keeping_checkpoints_in(Some(checkpoints(place))),
+    );
     (
         Calls::new(
             Approver::new(state, false, true).accepting_edits(accepts_edits),
@@ -28,11 +33,7 @@ pub(super) fn executor(
             false,
             name,
         ),
-        Workbench::new(
-            Arc::new(executor.clone()),
-            Default::default(),
-            Some(checkpoints(place)),
-        ),
+        Workbench::new(Arc::new(executor.clone()), Default::default()),
         executor,
     )
 }

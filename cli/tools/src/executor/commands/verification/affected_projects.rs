@@ -1,8 +1,15 @@
-//! Which Mix projects a change reaches: those with a changed file, their umbrellas, and all that depend on these by path.
+//! Which Mix projects a change reaches: those that hold or may read a changed file, their umbrellas, and all that
+//! depend on these by path.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::Path,
+};
 
-use super::{super::super::Executor, compile::Pass};
+use aiex_verification::{inputs::Input, test_map::TestMap};
+
+use super::verifier::Verifier;
 use crate::{mixfile, path::WorkspacePath};
 
 /// What one run of the compiler covers: a project, or an umbrella.
@@ -32,31 +39,42 @@ impl Build {
     }
 }
 
-impl Executor {
+impl Verifier<'_> {
     /// Finds what to compile and test; empty when no changed file belongs to a Mix project.
-    pub(super) fn reached(&self, pass: &Pass<'_>) -> Vec<Build> {
-        let project_of = |path: &String| self.mix_project(&WorkspacePath::parse(path).ok()?);
-        let paths = pass
-            .changes
-            .iter()
-            .map(|it| &it.path)
-            .chain(&self.requested.other_paths);
-        let changed = BTreeSet::from_iter(paths.filter_map(project_of));
+    pub(super) fn reached(&self) -> Vec<Build> {
+        let project_of = |path: &String| self.tools.mix_project(&WorkspacePath::parse(path).ok()?);
+        let paths = self.requested.all_paths();
+        let changed = BTreeSet::from_iter(paths.iter().filter_map(project_of));
         let mut others = BTreeSet::from_iter(
-            pass.files
+            self.files
                 .keys()
                 .filter(|it| it.ends_with("mix.exs"))
                 .filter_map(project_of),
         );
         others.retain(|it| !changed.contains(it));
-        let mut waiting = Vec::from_iter(changed.iter().cloned());
+        let all = &others | &changed;
+        let has_shared_file =
+            paths.iter().any(|path| project_of(path).is_none()) && self.tools.is_set_of_projects();
+        let may_read_one = |project: &WorkspacePath| {
+            let is_outermost = !all
+                .iter()
+                .any(|outer| outer != project && project.is_beneath(outer));
+            changed.iter().any(|inner| inner.is_beneath(project))
+                || has_shared_file && is_outermost
+                || self.has_read_one(project, &paths)
+        };
+        let mut waiting = Vec::from_iter(
+            others
+                .extract_if(.., may_read_one)
+                .chain(changed.iter().cloned()),
+        );
         let mut builds: BTreeMap<WorkspacePath, Vec<AffectedProject>> = BTreeMap::new();
         while let Some(project) = waiting.pop() {
-            let owner = self.owner(&project);
+            let owner = self.tools.owner(&project);
             waiting.extend(others.extract_if(.., |it| {
-                self.owner(it) == owner
+                self.tools.owner(it) == owner
                     || mixfile::leads_to(
-                        &self.text_or_empty(it.child("mix.exs").as_str()),
+                        &self.tools.text_or_empty(it.child("mix.exs").as_str()),
                         it.as_str(),
                         project.as_str(),
                     )
@@ -79,5 +97,11 @@ impl Executor {
         }));
         builds.sort_by_key(|build| !build.members.iter().any(|it| it.is_changed));
         builds
+    }
+
+    fn has_read_one(&self, project: &WorkspacePath, paths: &[String]) -> bool {
+        let is_one = |input: &Input| matches!(input, Input::File(read) | Input::Directory(read) if paths.iter().any(|path| Path::new(path).starts_with(read)));
+        let map = TestMap::from_bytes(&fs::read(self.tools.map_file(project)).unwrap_or_default());
+        map.users(is_one).values().any(Option::is_some)
     }
 }

@@ -1,29 +1,25 @@
 //! The tests step: the test files that have not passed with the present code, the likeliest failure first.
 
+use aiex_contract::StepStatus;
 use std::{collections::BTreeSet, time::Duration};
 
 use aiex_verification::{
-    module_names,
-    obstacles::Blocked,
+    Purpose, module_names,
+    obstacles::{Blocked, explain, withheld_variables},
     project_vm::{Verb, VmStatus},
     selection::{TestSelection, changed_functions, select},
     step,
-    tally::{Tally, counted},
-    telling_line,
+    tally::{Tally, counted, files_of},
 };
 
 use super::{
-    super::{
-        super::Executor,
-        mix::{MixAnswer, MixRequest},
-        project_copy::Copy,
-    },
+    super::mix::{MixAnswer, MixRequest},
     Taken,
     affected_projects::Build,
-    compile::Pass,
-    failed_tests::files_of,
+    reruns::suite_run,
     test_records::Suite,
     tests_summary::TestsSummary,
+    verifier::Verifier,
 };
 use crate::{
     VerdictStep, access_log::AccessLog, clock::Stopwatch, error::Result, path::WorkspacePath,
@@ -37,50 +33,71 @@ pub(super) struct Round<'r> {
     pub(super) project: &'r WorkspacePath,
     pub(super) selection: &'r TestSelection,
     pub(super) files: &'r [String],
-    pub(super) pass: &'r Pass<'r>,
 }
 
-/// What a run comes to, where it could be judged.
-pub(super) enum RoundEnd {
-    /// Nothing speaks against the change; with what does not count, and why.
-    Holds(Option<String>),
-    Fails,
-}
-
-impl Executor {
-    pub(super) fn tests_step(
-        &self,
-        builds: &[Build],
-        pass: &Pass<'_>,
-        trail: &mut AccessLog,
-    ) -> Taken {
+impl Verifier<'_> {
+    pub(super) fn tests_step(&self, builds: &[Build], trail: &mut AccessLog) -> Taken {
         let projects = || builds.iter().flat_map(Build::suites);
-        if projects().all(|it| self.owner(it) == WorkspacePath::root()) && self.has_suite_passed() {
+        if projects().all(|it| self.tools.owner(it) == WorkspacePath::root())
+            && !self.purpose().is_absolute()
+            && self.tools.has_suite_passed()
+        {
             return Ok(step(
                 "tests",
-                "passed",
+                StepStatus::Passed,
                 "the whole suite has passed on these files",
                 0,
             ));
         }
-        let mut summary = TestsSummary::new(Stopwatch::start());
+        let mut summary = TestsSummary::new(Stopwatch::start(), self.lacks_base());
         for project in projects() {
-            let mut suite = self.suite(project, pass, trail)?;
-            let selection = self.select_tests(&suite, pass);
+            let mut suite = self.suite(project, trail)?;
+            let selection = self.select_tests(&suite);
+            summary
+                .withheld
+                .extend(withheld_variables(&suite.needs, self.tools));
             summary.begin(project, suite.layout.tests.len(), &selection);
+            if let Some(failed) = self.run_selection(&mut suite, &selection, &mut summary, trail)? {
+                return Ok(failed);
+            }
             if let Some(failed) =
-                self.run_selection(&mut suite, &selection, pass, &mut summary, trail)?
+                self.unless_too_few_pass(&mut suite, &selection, &mut summary, trail)?
             {
                 return Ok(failed);
             }
             let is_known = suite.layout.can_record && selection.deferred == 0;
-            summary.end(
-                is_known.then(|| {
-                    changed_functions(pass.changes, &suite.now, &suite.map.used(&suite.now))
-                }),
-            );
+            summary.end(is_known.then(|| {
+                changed_functions(&self.changes, &suite.now, &suite.map.used(&suite.now))
+            }));
         }
         Ok(summary.holds())
+    }
+
+    /// Where the answer depends on the tests that the map left out, those run and are counted.
+    fn unless_too_few_pass(
+        &self,
+        suite: &mut Suite,
+        selection: &TestSelection,
+        summary: &mut TestsSummary,
+        trail: &mut AccessLog,
+    ) -> std::result::Result<Option<VerdictStep>, Blocked> {
+        let others =
+            Vec::from_iter(&suite.layout.tests - &selection.files.iter().cloned().collect());
+        if selection.deferred > 0 || summary.too_few_pass(others.len()).is_none() {
+            return Ok(None);
+        }
+        if !self.is_warm() {
+            self.tools.end_warm_vms();
+        }
+        summary.leave_none_out();
+        let rest = TestSelection {
+            files: others,
+            ..TestSelection::default()
+        };
+        match self.run_selection(suite, &rest, summary, trail)? {
+            None => summary.too_few_pass(0).map_or(Ok(None), Err),
+            failed => Ok(failed),
+        }
     }
 
     /// Gives the step if it fails here. After a failure that does not count, the other files run.
@@ -88,7 +105,7 @@ impl Executor {
         &self,
         suite: &mut Suite,
         selection: &TestSelection,
-        pass: &Pass<'_>,
+
         summary: &mut TestsSummary,
         trail: &mut AccessLog,
     ) -> std::result::Result<Option<VerdictStep>, Blocked> {
@@ -104,53 +121,43 @@ impl Executor {
                 project,
                 selection,
                 files: &left,
-                pass,
             };
             let limit = self
+                .tools
                 .config
                 .policy
                 .tests_limit()
                 .saturating_sub(summary.spent);
             let (mut done, answer) = self.run_batches(suite, &round, due, limit, trail)?;
             summary.spent += Duration::from_millis(answer.finished.duration_ms);
-            let (ran, output) = (tally(&answer), answer.finished.combined());
-            summary.add(&ran, done.len());
-            let broken = left.iter().find(|it| {
-                answer.status == VmStatus::Failed
-                    && self.has_old_compile_error(&round, it, &output, trail)
-            });
-            let is_explained =
-                (answer.finished.timed_out || broken.is_some()) && ran.failures().is_empty();
-            let end = if is_explained {
-                RoundEnd::Holds(None)
-            } else {
-                self.judge_round(&round, &answer, &ran, &mut summary.tests, trail)?
-            };
+            let run = suite_run(&answer);
+            summary.add(&run.tally, done.len());
+            summary
+                .withheld
+                .extend(withheld_variables(&answer.needs(), self.tools));
+            let obstacle = (run.status != VmStatus::Ok)
+                .then(|| explain(&answer.needs(), &run.output, self.tools))
+                .flatten();
+            summary.obstacle = obstacle.clone().or(summary.obstacle.take());
+            let blame = self.blame(&round, &run, obstacle, trail)?;
+            summary.take_in(&blame, &run.tally);
             // a failure in a warm VM is tried again, and that of a refactoring is put back
-            if !(pass.terms.put_back || pass.is_warm() && matches!(end, RoundEnd::Fails)) {
-                let repaired = self.note_run(project, &ran, &summary.tests);
+            if !(self.purpose() == Purpose::Refactoring || self.is_warm() && blame.counts) {
+                let repaired = self.tools.note_run(project, &run.tally, &summary.tests);
                 summary.tests.repaired.extend(repaired);
             }
-            let RoundEnd::Holds(remark) = end else {
-                return Ok(Some(summary.fails(&ran, &output)));
-            };
-            summary.remark(remark);
-            if let Some(file) = broken {
-                let error = &output[output.find("== Compilation error").unwrap_or(0)..];
-                summary.tests.failing_before.push(format!(
-                    "{file}: does not compile ({})",
-                    telling_line(error).unwrap_or_default()
-                ));
-                done.insert(file.clone());
+            if blame.counts {
+                return Ok(Some(summary.fails(&run.tally, &run.output)));
             }
+            done.extend(blame.left_out);
             let count = left.len();
             left.retain(|it| !done.contains(it));
             if answer.finished.timed_out || left.len() == count {
                 return Err(self.incomplete(selection.files.len(), &left, &answer));
             }
             due = left.len();
-            if !left.is_empty() && !pass.is_warm() {
-                self.end_warm_vms();
+            if !left.is_empty() && !self.is_warm() {
+                self.tools.end_warm_vms();
             }
         }
         Ok(None)
@@ -163,9 +170,10 @@ impl Executor {
             counted(selected, "test file")
         );
         match left.first().filter(|_| !answer.finished.timed_out) {
-            None => {
-                Blocked::tests_out_of_time(&finished, self.config.policy.tests_limit().as_secs())
-            }
+            None => Blocked::tests_out_of_time(
+                &finished,
+                self.tools.config.policy.tests_limit().as_secs(),
+            ),
             Some(file) => Blocked::new(
                 format!("{finished}: mix test ended without running {file}"),
                 "run `mix test` yourself; an alias `test` in mix.exs must pass its arguments on",
@@ -191,7 +199,7 @@ impl Executor {
             let path = round.project.child(file);
             (
                 round.selection.nearest.contains(path.as_str()),
-                self.mix_project(&path),
+                self.tools.mix_project(&path),
             )
         };
         let [first, more] =
@@ -206,21 +214,22 @@ impl Executor {
         let batches = [first, more].concat();
         fields.extend(batches.iter().map(|it| it.join("\0")));
         let request = MixRequest {
-            project: round.project,
-            environment: "test",
-            verb: Verb::Batches,
-            fields,
             limit,
+            ..self.test_request(round.project, Verb::Batches, fields)
         };
-        let answer = self.run_mix(&request, None, trail)?;
+        let answer = self.tools.run_mix(&request, None, trail)?;
         let lines = answer.text("batches").unwrap_or_default();
         if lines.is_empty() && answer.status.goes_on()
             || answer.status != VmStatus::Ok && self.lacks_test_module(suite, &answer)
         {
             // the project's tests run only as a whole
-            self.end_warm_vms();
-            round.pass.runs_whole.set(true);
-            let answer = self.run_files(round, &[], None, trail)?;
+            self.tools.end_warm_vms();
+            self.runs_whole.set(true);
+            let answer = self.tools.run_mix(
+                &self.test_request(round.project, Verb::Test, Vec::new()),
+                None,
+                trail,
+            )?;
             if suite.layout.can_record {
                 self.drop_records(suite, &files_of(&tally(&answer).failures()));
             }
@@ -231,7 +240,7 @@ impl Executor {
             ));
         }
         if suite.layout.can_record {
-            self.record(suite, round.files, &answer, round.pass.is_warm());
+            self.record(suite, round.files, &answer, self.is_warm());
         }
         let done = lines
             .lines()
@@ -246,7 +255,7 @@ impl Executor {
             .layout
             .tests
             .iter()
-            .flat_map(|it| module_names(&self.text_or_empty(it)));
+            .flat_map(|it| module_names(&self.tools.text_or_empty(it)));
         let signs = [
             "is not available",
             "is not loaded",
@@ -259,68 +268,39 @@ impl Executor {
             })
     }
 
-    /// A plain `mix test`, with a time limit of its own.
-    pub(super) fn run_files(
-        &self,
-        round: &Round<'_>,
-        files: &[String],
-        copy: Option<&Copy>,
-        trail: &mut AccessLog,
-    ) -> Result<MixAnswer> {
-        let fields = if round.pass.runs_whole.get() {
-            Vec::new()
-        } else {
-            files.to_vec()
-        };
-        let request = MixRequest {
-            project: round.project,
-            environment: "test",
-            verb: Verb::Test,
-            fields,
-            limit: self.config.policy.tests_limit(),
-        };
-        self.run_mix(&request, copy, trail)
-    }
-
-    fn select_tests(&self, suite: &Suite, pass: &Pass<'_>) -> TestSelection {
+    fn select_tests(&self, suite: &Suite) -> TestSelection {
         let mut outdated = suite
             .map
-            .outdated(&suite.layout.tests, &suite.now, pass.is_warm());
+            .outdated(&suite.layout.tests, &suite.now, self.is_warm());
         let red = self
+            .tools
             .session_record()
             .map(|it| it.red_tests())
             .unwrap_or_default();
         let mut due = BTreeSet::new();
         for file in &suite.layout.tests {
             // what the session broke or the request names runs whatever the change is
-            let is_named = self.is_named_in_request(&WorkspacePath::root().child(file));
-            let has_failed = pass.failed_warm.iter().any(|it| {
+            let is_named = self
+                .tools
+                .is_named_in_request(&WorkspacePath::root().child(file));
+            let has_failed = self.failed_warm.iter().any(|it| {
                 it.split(": ")
                     .next()
                     .is_some_and(|it| suite.project.child(it).as_str() == file)
             });
-            let is_due = self.requested.all_tests
+            let is_due = self.purpose().is_absolute()
                 || has_failed
-                || !pass.terms.put_back && (is_named || red.get(file).is_some_and(|it| it.counts));
+                || self.purpose() != Purpose::Refactoring
+                    && (is_named || red.get(file).is_some_and(|it| it.counts));
             due.extend(is_due.then_some(file.as_str()));
             if is_due || red.contains_key(file) {
                 outdated.entry(file).or_default();
             }
         }
-        let may_defer = self.memory().is_free_request
-            && !pass.terms.confirm
-            && !pass.terms.put_back
-            && self.check_copy.is_none();
-        select(&outdated, pass.changes, &due, may_defer, |it| {
-            self.text_or_empty(it)
+        let may_defer = self.purpose() == Purpose::Edit;
+        select(&outdated, &self.changes, &due, may_defer, |it| {
+            self.tools.text_or_empty(it)
         })
-    }
-
-    pub(super) fn text_or_empty(&self, path: &str) -> String {
-        WorkspacePath::parse(path)
-            .and_then(|it| self.workspace.project().read_text(&it))
-            .map(|it| it.content)
-            .unwrap_or_default()
     }
 }
 

@@ -1,12 +1,17 @@
 //! A project that does not compile: whether the change is to blame, and what can be judged all the same.
 
 use super::{
-    super::{super::Executor, project_copy::Copy},
-    compile::{Extent, Pass, Stopped, leaves},
+    super::project_copy::Copy,
+    compile::{Extent, Stopped},
+    new_warnings::leaves,
+    verifier::Verifier,
 };
 use crate::{access_log::AccessLog, path::WorkspacePath};
+use aiex_checkpoints::Overlay;
 use aiex_verification::{
-    is_same_failure, telling_line,
+    Purpose, is_same_failure,
+    obstacles::Blocked,
+    telling_line,
     warnings::{self, CompilerWarning, new_since},
 };
 
@@ -23,23 +28,26 @@ enum PartialBuild {
     Unknown,
 }
 
-impl Executor {
+impl Verifier<'_> {
     /// Turns a failure that was there before the change into a reason to skip the step, after a look at the files that
     /// do compile.
     pub(super) fn unless_as_before(
         &self,
         project: &WorkspacePath,
         stopped: Stopped,
-        pass: &Pass<'_>,
+
         trail: &mut AccessLog,
     ) -> Stopped {
         let (text, otherwise) = match stopped {
             // a change that is to stay unchecked, and claims to keep the meaning, is looked at as far as possible
             Stopped::Blocked(blocked)
-                if self.config.policy.allow_unchecked && !pass.terms.claim.is_empty() =>
+                if self.tools.config.policy.allow_unchecked && !self.requested.claim.is_empty() =>
             {
-                let copy = self.copy_before(pass.changes).ok();
-                return match copy.map(|copy| self.judge_part(project, &copy, pass, trail)) {
+                let copy = self
+                    .compared_trees()
+                    .first()
+                    .and_then(|tree| self.tools.copy_before(tree).ok());
+                return match copy.map(|copy| self.judge_part(project, &copy, trail)) {
                     Some(PartialBuild::Worse(text)) => Stopped::Failed(text),
                     _ => Stopped::Blocked(blocked),
                 };
@@ -49,23 +57,36 @@ impl Executor {
             Stopped::Failed(text) => (text, None),
         };
         // who edits by hand or by a model mends the file next; only a plan must not fall with old errors
-        if pass.changes.iter().any(|it| text.contains(&it.path))
-            && !pass.terms.put_back
+        if self.changes.iter().any(|it| text.contains(&it.path))
+            && self.purpose() != Purpose::Refactoring
             && otherwise.is_none()
         {
             return Stopped::Failed(text);
         }
-        if pass
-            .changes
-            .iter()
-            .all(|change| change.before == change.after)
-        {
+        if self.requested.base.paths().next().is_none() {
             return otherwise.map_or(Stopped::Failed(text), Stopped::Blocked);
         }
-        let Ok(copy) = self.copy_before(pass.changes) else {
+        let mut found = Stopped::Failed(text.clone());
+        for tree in self.compared_trees() {
+            if matches!(found, Stopped::Failed(_)) {
+                found = self.compare_failure(project, tree, text.clone(), otherwise.clone(), trail);
+            }
+        }
+        found
+    }
+
+    fn compare_failure(
+        &self,
+        project: &WorkspacePath,
+        tree: &Overlay,
+        text: String,
+        otherwise: Option<Blocked>,
+        trail: &mut AccessLog,
+    ) -> Stopped {
+        let Ok(copy) = self.tools.copy_before(tree) else {
             return Stopped::Failed(text);
         };
-        let before = self.compile(project, Extent::Whole, pass, Some(&copy), trail);
+        let before = self.compile(project, Extent::Whole, Some(&copy), trail);
         let before = match (before, otherwise) {
             (Err(Stopped::Failed(before)), None) => before,
             (Err(Stopped::Doubtful(before, _)), Some(otherwise))
@@ -75,7 +96,7 @@ impl Executor {
             }
             _ => return Stopped::Failed(text),
         };
-        match self.judge_part(project, &copy, pass, trail) {
+        match self.judge_part(project, &copy, trail) {
             PartialBuild::Worse(text) => Stopped::Failed(text),
             PartialBuild::AsBefore(Some(error)) => {
                 as_before(&format!("{}:{}", error.file, error.line))
@@ -94,16 +115,16 @@ impl Executor {
         &self,
         project: &WorkspacePath,
         copy: &Copy,
-        pass: &Pass<'_>,
+
         trail: &mut AccessLog,
     ) -> PartialBuild {
-        let Ok(now) = self.compile(project, Extent::WhatDoes, pass, None, trail) else {
+        let Ok(now) = self.compile(project, Extent::WhatDoes, None, trail) else {
             return PartialBuild::Unknown;
         };
         if !now.against.is_empty() {
             return PartialBuild::Worse(warnings::list(&now.against));
         }
-        let Ok(before) = self.compile(project, Extent::WhatDoes, pass, Some(copy), trail) else {
+        let Ok(before) = self.compile(project, Extent::WhatDoes, Some(copy), trail) else {
             return PartialBuild::Unknown;
         };
         let errors = new_since(&before.errors, &now.errors);

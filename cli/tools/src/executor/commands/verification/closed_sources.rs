@@ -1,11 +1,12 @@
 //! Sources that the policy closes are empty in the sandbox. They are read here instead, without running anything, and the
 //! verdict tells their paths and nothing of their texts.
 
+use aiex_contract::StepStatus;
 use std::{collections::BTreeMap, sync::Arc};
 
 use aiex_contract::ClosedFiles;
 
-use super::{super::super::Executor, broken_project::AS_BEFORE};
+use super::{broken_project::AS_BEFORE, verifier::Verifier};
 use crate::{
     FileChange, Obstacle, Verdict, VerdictStep,
     confined_directory::Root,
@@ -20,15 +21,15 @@ const USES_MAX: usize = 10;
 const ABSENT: [&str; 3] = ["is not available", "is not loaded", "is undefined"];
 const REMEDY: &str = "run mix test yourself; the rules are in: aiex show policy";
 
-impl Executor {
+impl Verifier<'_> {
     /// Corrects a verdict that was given without the closed sources.
     pub(super) fn with_closed_sources(&self, changes: &[FileChange], verdict: &mut Verdict) {
-        let rules = &self.rules.restrictions.unreadable;
+        let rules = &self.tools.rules.restrictions.unreadable;
         let compile = verdict.steps.iter().position(|it| it.name == "compile");
         let Some(compile) = compile.filter(|_| !rules.is_empty()) else {
             return;
         };
-        let workspace = self.workspace.under(&Arc::default());
+        let workspace = self.tools.workspace.under(&Arc::default());
         let root = workspace.project();
         let found = walk(root, &WorkspacePath::root(), WalkFilter::Sources).unwrap_or_default();
         let mut sources = Vec::from_iter(found.files.iter().map(WorkspacePath::as_str));
@@ -45,7 +46,7 @@ impl Executor {
             let told = format!("the change leaves code that will fail at run time:\n{uses}");
             let duration_ms = steps[compile].duration_ms;
             steps.truncate(compile);
-            steps.push(step("compile", "failed", told, duration_ms));
+            steps.push(step("compile", StepStatus::Failed, told, duration_ms));
             return skip_rest(
                 steps,
                 "a file restricted by the policy uses code that the change removes",
@@ -73,7 +74,7 @@ impl Executor {
         }
     }
 
-    /// A line for each. What an earlier change of the turn removed counts, too.
+    /// A line for each.
     fn uses_of_removed(
         &self,
         changes: &[FileChange],
@@ -81,16 +82,10 @@ impl Executor {
         unseen: &[&str],
         project: &dyn Fn() -> BTreeMap<String, String>,
     ) -> String {
-        let Some(syntax) = &self.config.syntax else {
+        let Some(syntax) = &self.tools.config.syntax else {
             return String::new();
         };
-        let mut changes = changes.to_vec();
-        for change in &mut changes {
-            if let Some(original) = self.memory().original(&change.path) {
-                change.before = original;
-            }
-        }
-        let uses = syntax.left_behind(&changes, unseen, project).into_iter();
+        let uses = syntax.left_behind(changes, unseen, project).into_iter();
         let lines = uses.take(USES_MAX).map(|(path, name)| {
             let why = closed.explanation(&path).unwrap_or_default();
             format!("{path} uses {name}, which is gone; changing that file is {why}")
@@ -105,10 +100,10 @@ fn may_lack(step: &VerdictStep, modules: &[String]) -> bool {
         ABSENT.iter().any(|said| line.contains(said))
             && modules.iter().any(|module| mentions(line, module))
     };
-    match step.status.as_str() {
-        "failed" => step.detail.lines().any(is_about_one),
+    match step.status {
+        StepStatus::Failed => step.detail.lines().any(is_about_one),
         // it was broken before, or it only is without them
-        "skipped" => !modules.is_empty() && step.detail.starts_with(AS_BEFORE),
+        StepStatus::Skipped => !modules.is_empty() && step.detail.starts_with(AS_BEFORE),
         _ => false,
     }
 }

@@ -10,7 +10,7 @@ use super::{
         mix::{MixAnswer, MixRequest},
     },
     affected_tests::tally,
-    red_tests::{labels, listed},
+    red_tests::listed,
 };
 use crate::{
     ToolStatus, Verdict,
@@ -23,6 +23,7 @@ use aiex_verification::{
     obstacles,
     output_sanitizing::clip,
     project_vm::{Verb, VmStatus},
+    tally::labels,
 };
 
 /// For all runs of a call: within the time that a node gives it.

@@ -1,5 +1,6 @@
 //! The format step, and the formatting of texts before they are written: one request to Mix for all of a project.
 
+use aiex_contract::StepStatus;
 use std::collections::BTreeMap;
 
 use super::{
@@ -7,7 +8,7 @@ use super::{
         super::{Executor, plan_writes::WritePlan},
         mix::{MixAnswer, MixRequest},
     },
-    compile::{COMPILE_LIMIT, Pass},
+    compile::COMPILE_LIMIT,
 };
 use crate::{
     FileChange, VerdictStep, access_log::AccessLog, clock::Stopwatch, digest::parts_hash,
@@ -47,7 +48,12 @@ enum FormatObjection {
     Remark(String),
 }
 
-impl Executor {
+/// The project's own formatter.
+pub(in crate::executor) struct MixFormatter<'t> {
+    pub(in crate::executor) tools: &'t Executor,
+}
+
+impl MixFormatter<'_> {
     /// Formats the new texts of a plan, where the project's files are formatted at all.
     pub(in crate::executor) fn formatted(
         &self,
@@ -58,7 +64,7 @@ impl Executor {
             return Ok(plan);
         }
         let parses = |path: &str, text: &str| {
-            let check = self.config.syntax.as_deref();
+            let check = self.tools.config.syntax.as_deref();
             check.is_none_or(|check| check.check(path, text).is_empty())
         };
         let mut texts: Vec<PathAndText<'_>> = Vec::new();
@@ -98,11 +104,12 @@ impl Executor {
         Ok(plan)
     }
 
-    pub(super) fn format_step(&self, pass: &Pass<'_>, trail: &mut AccessLog) -> VerdictStep {
-        let (stopwatch, changes) = (Stopwatch::start(), pass.changes);
+    pub(super) fn format_step(&self, changes: &[FileChange], trail: &mut AccessLog) -> VerdictStep {
+        let stopwatch = Stopwatch::start();
+        let moved = aiex_contract::pair_moves(changes.to_vec());
         let (mut wrong, mut remarks) = (Vec::new(), Vec::new());
         let mut files = Vec::new();
-        for change in changes.iter().filter(|change| is_elixir(&change.path)) {
+        for change in moved.values().filter(|change| is_elixir(&change.path)) {
             match &change.after {
                 Some(after) if after.contains('\r') => remarks.push(format!(
                     "{} has carriage returns and is left as it is",
@@ -125,7 +132,7 @@ impl Executor {
             Err(error) => {
                 return step(
                     "format",
-                    "skipped",
+                    StepStatus::Skipped,
                     error.to_string(),
                     stopwatch.elapsed_ms(),
                 );
@@ -136,16 +143,24 @@ impl Executor {
         for (change, after) in files {
             let is_formatted = |text: &str| known.get(&parts_hash(&[&change.path, text]));
             let before = change.before.as_deref().and_then(is_formatted);
-            match objection(change, [before, is_formatted(after)], pass, rules_stand) {
+            let is_only_named = change.before == change.after && moved.contains_key(&change.path);
+            match objection(
+                &change.path,
+                [
+                    before.filter(|was| !is_only_named || was.is_err()),
+                    is_formatted(after),
+                ],
+                rules_stand,
+            ) {
                 Some(FormatObjection::Failure(text)) => wrong.push(text),
                 Some(FormatObjection::Remark(text)) => remarks.push(text),
                 None => {}
             }
         }
         let status = match (wrong.is_empty(), remarks.is_empty()) {
-            (false, _) => "failed",
-            (true, false) => "skipped",
-            (true, true) => "passed",
+            (false, _) => StepStatus::Failed,
+            (true, false) => StepStatus::Skipped,
+            (true, true) => StepStatus::Passed,
         };
         remarks.dedup();
         wrong.extend(remarks);
@@ -160,7 +175,7 @@ impl Executor {
     ) -> Result<BTreeMap<String, Formatted<bool>>> {
         let hash = |(path, text): &PathAndText<'_>| parts_hash(&[path, text]);
         let unknown: Vec<PathAndText<'_>> = {
-            let known = self.formatted_texts();
+            let known = self.tools.formatted_texts();
             let asked = texts.iter().filter(|text| !known.contains_key(&hash(text)));
             asked.copied().collect()
         };
@@ -169,7 +184,7 @@ impl Executor {
         let mut answers: BTreeMap<_, _> = refused
             .filter_map(|(text, told)| Some((hash(text), Err(told.err()?))))
             .collect();
-        let known = self.formatted_texts();
+        let known = self.tools.formatted_texts();
         for text in texts.iter().map(hash) {
             if let Some(is) = known.get(&text) {
                 answers.insert(text, Ok(*is));
@@ -201,7 +216,7 @@ impl Executor {
             }
             let told = self.ask_formatter(&project, &fields, trail)?;
             let output = told.finished.combined();
-            let mut known = self.formatted_texts();
+            let mut known = self.tools.formatted_texts();
             for (number, index) in members.iter().enumerate() {
                 let (path, text) = texts[*index];
                 let answer = match told.text(&format!("{number}.formatted")) {
@@ -246,36 +261,43 @@ impl Executor {
                 // a plugin may have to be compiled first
                 limit: COMPILE_LIMIT,
             };
-            let _build = Lock::wait_unless(&self.build_lock(environment), &self.cancellation)?;
-            let (answer, _) = self.with_offers(|| {
-                let answer = self.run_mix(&request, None, trail);
+            let _build = Lock::wait_unless(
+                &self.tools.build_lock(environment),
+                &self.tools.cancellation,
+            )?;
+            let (answer, _) = self.tools.with_offers(|| {
+                let answer = self.tools.run_mix(&request, None, trail);
                 let failed = answer
                     .as_ref()
                     .ok()
                     .filter(|it| it.status == VmStatus::Ended);
-                let blocked = failed
-                    .and_then(|it| obstacles::explain(&it.needs(), &it.finished.stdout, self));
+                let blocked = failed.and_then(|it| {
+                    obstacles::explain(&it.needs(), &it.finished.stdout, self.tools)
+                });
                 (answer, blocked.filter(|it| it.is_certain))
             });
             answer
         };
-        if !self.memory().formats_in_dev.contains(project) {
+        if !self.tools.memory().formats_in_dev.contains(project) {
             let answer = ask("test")?;
             let complaint = answer.text("0.unavailable").unwrap_or_default();
             if !ONLY_IN_DEV.iter().any(|said| complaint.contains(said)) {
                 return Ok(answer);
             }
-            self.memory().formats_in_dev.insert(project.clone());
+            self.tools.memory().formats_in_dev.insert(project.clone());
         }
         ask("dev")
     }
 
     /// Where `mix format` finds the rules for a file: its Mix project, or one above that has the rules for it.
     fn formatting_project(&self, path: &WorkspacePath) -> WorkspacePath {
-        let root = self.workspace.project();
-        let own = self.mix_project(path).unwrap_or_else(WorkspacePath::root);
+        let root = self.tools.workspace.project();
+        let own = self
+            .tools
+            .mix_project(path)
+            .unwrap_or_else(WorkspacePath::root);
         let has_rules = |place: &WorkspacePath| root.kind(&place.child(".formatter.exs")).is_ok();
-        match self.umbrella(&own) {
+        match self.tools.umbrella(&own) {
             Some(umbrella) if !has_rules(&own) && has_rules(&umbrella) => umbrella,
             _ => own,
         }
@@ -284,20 +306,18 @@ impl Executor {
 
 /// By whether the file was formatted before the change, and is after it.
 fn objection(
-    change: &FileChange,
+    path: &str,
     [before, after]: [Option<&Formatted<bool>>; 2],
-    pass: &Pass<'_>,
     rules_stand: bool,
 ) -> Option<FormatObjection> {
     use FormatObjection::{Failure, Remark};
-    let path = &change.path;
+
     Some(match (after?, before) {
         (Ok(true), _) => return None,
-        (Ok(false), Some(Ok(false))) if change.before != change.after => Remark(format!(
+        (Ok(false), Some(Ok(false))) => Remark(format!(
             "{path} was not formatted before and is left as it is"
         )),
-        // its own verdict has judged that, or it was a command that wrote it
-        (Ok(false), _) if pass.terms.confirm => Remark(format!("{path} is not formatted")),
+
         (Ok(false), _) => Failure(format!("{path} is not formatted; run mix format on it")),
         (Err(Complaint::NoInput), _) => {
             Remark(format!("{path} is not among the inputs of .formatter.exs"))

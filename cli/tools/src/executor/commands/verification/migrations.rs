@@ -16,47 +16,71 @@ use aiex_verification::{
 
 use super::{
     super::{super::Executor, mix::MixRequest},
-    Baseline,
-    compile::Pass,
+    verifier::Verifier,
 };
 use crate::{
-    FileChange, VerdictStep, access_log::AccessLog, clock::Stopwatch, lock::Lock,
-    path::WorkspacePath,
+    BaseTree, FileChange, Purpose, VerdictStep, access_log::AccessLog, clock::Stopwatch,
+    lock::Lock, path::WorkspacePath,
 };
 
 type WantedMigrations = BTreeMap<String, MigrationChange>;
 
+/// Rehearses migrations on a scratch database.
+pub(in crate::executor) struct MigrationRunner<'t> {
+    pub(in crate::executor) tools: &'t Executor,
+}
+
 impl Executor {
+    /// Rehearses every migration as a deploy of its own, in a copy of the project.
+    ///
+    /// # Errors
+    /// What keeps the project from compiling or from reaching its database.
+    pub fn rehearse_history(&self) -> Result<Rehearsal, Obstacle> {
+        let paths = self.file_hashes().into_keys().filter(|it| is_migration(it));
+        let wanted = paths.map(|it| (it, MigrationChange::Unchanged)).collect();
+        let rehearsed = self.in_copy(|it| {
+            let _build = Lock::wait_unless(&it.build_lock("test"), &it.cancellation)?;
+            Ok(MigrationRunner { tools: it }.with_migration_offers(
+                &wanted,
+                None,
+                &mut AccessLog::default(),
+            ))
+        });
+        rehearsed
+            .and_then(|it| it)
+            .map_err(|error| Blocked::from(error).obstacle)?
+    }
+}
+
+impl MigrationRunner<'_> {
     /// `None` for a change without migrations, and for a refactoring. Needs the build lock.
     pub(super) fn migrations_step(
         &self,
-        pass: &Pass<'_>,
+        verifier: &Verifier<'_>,
         trail: &mut AccessLog,
     ) -> Option<VerdictStep> {
         let stopwatch = Stopwatch::start();
-        let of_session = self
-            .session_record()
-            .map(|it| self.session_originals(&it))
-            .unwrap_or_default();
         let named = Vec::from_iter(
-            pass.changes
+            verifier
+                .requested
+                .paths
                 .iter()
-                .map(|it| &it.path)
-                .chain(&self.requested.other_paths)
-                .filter(|it| is_migration(it)),
+                .filter(|path| is_migration(path)),
         );
-        // a verdict that can end a turn also covers those of earlier turns
-        let has_earlier = !pass.is_warm()
-            && of_session
+        // those of earlier edits wait for a verdict that can end the turn
+        let can_wait = verifier.purpose() == Purpose::Edit && verifier.is_warm();
+        let has_changed = !can_wait
+            && verifier
+                .changes
                 .iter()
-                .any(|it| is_migration(&it.path) && it.before != it.after);
-        if pass.terms.put_back || named.is_empty() && !has_earlier {
+                .any(|change| is_migration(&change.path));
+        if verifier.purpose() == Purpose::Refactoring || named.is_empty() && !has_changed {
             return None;
         }
-        let base = self.since_release(pass.changes, of_session);
+        let base = self.since_release(&verifier.changes);
         let present = named
             .into_iter()
-            .filter(|it| !self.text_or_empty(it).is_empty());
+            .filter(|it| !self.tools.text_or_empty(it).is_empty());
         let mut wanted =
             WantedMigrations::from_iter(present.map(|it| (it.clone(), MigrationChange::Unchanged)));
         wanted.extend(base.iter().filter(|it| is_migration(&it.path)).map(|it| {
@@ -70,44 +94,25 @@ impl Executor {
         let found = (!wanted.is_empty())
             .then(|| self.with_migration_offers(&wanted, Some(&base), trail))?;
         Some(match found {
-            Ok(found) => {
-                found.into_step(self.config.policy.strict_migrations, stopwatch.elapsed_ms())
-            }
+            Ok(found) => found.into_step(
+                self.tools.config.policy.strict_migrations,
+                stopwatch.elapsed_ms(),
+            ),
             Err(obstacle) => unchecked_step(MIGRATIONS_STEP, obstacle),
         })
     }
 
-    /// Rehearses every migration as a deploy of its own, in a copy of the project.
-    ///
-    /// # Errors
-    /// What keeps the project from compiling or from reaching its database.
-    pub fn rehearse_history(&self) -> Result<Rehearsal, Obstacle> {
-        let paths = self.file_hashes().into_keys().filter(|it| is_migration(it));
-        let wanted = paths.map(|it| (it, MigrationChange::Unchanged)).collect();
-        let rehearsed = self.in_copy(|it| {
-            let _build = Lock::wait_unless(&it.build_lock("test"), &it.cancellation)?;
-            Ok(it.with_migration_offers(&wanted, None, &mut AccessLog::default()))
-        });
-        rehearsed
-            .and_then(|it| it)
-            .map_err(|error| Blocked::from(error).obstacle)?
-    }
-
     /// What the running release does not have: in a session, its own changes and all that is not committed.
-    fn since_release(
-        &self,
-        changes: &[FileChange],
-        of_session: Vec<FileChange>,
-    ) -> Vec<FileChange> {
-        let of_turn = self.memory().since_start(changes);
+    fn since_release(&self, changes: &[FileChange]) -> Vec<FileChange> {
         let mut befores = BTreeMap::from_iter(
-            of_turn
-                .into_iter()
-                .chain(of_session)
-                .map(|it| (it.path, it.before)),
+            changes
+                .iter()
+                .map(|change| (change.path.clone(), change.before.clone())),
         );
-        if self.requested.baseline == Baseline::Unknown {
+        if self.tools.session_record().is_some() {
             let uncommitted = self
+                .tools
+                .git()
                 .changes_since("HEAD", |it| is_compiled(it) || it.ends_with(".sql"))
                 .unwrap_or_default()
                 .0;
@@ -119,7 +124,7 @@ impl Executor {
         }
         let changes = befores.into_iter().map(|(path, before)| {
             let after = WorkspacePath::parse(&path)
-                .and_then(|it| self.workspace.project().read_text(&it))
+                .and_then(|it| self.tools.workspace.project().read_text(&it))
                 .ok()
                 .map(|it| it.content);
             FileChange {
@@ -142,17 +147,21 @@ impl Executor {
         for (path, change) in wanted {
             let project = WorkspacePath::parse(path)
                 .ok()
-                .and_then(|it| self.mix_project(&it));
+                .and_then(|it| self.tools.mix_project(&it));
             projects
-                .entry(project.map_or_else(WorkspacePath::root, |it| self.owner(&it)))
+                .entry(project.map_or_else(WorkspacePath::root, |it| self.tools.owner(&it)))
                 .or_default()
                 .insert(path.clone(), *change);
         }
         let mut all = Rehearsal::default();
         for (project, wanted) in &projects {
-            let (found, _) = self.with_offers(|| {
+            let (found, _) = self.tools.with_offers(|| {
                 let found = self.rehearse(project, wanted, base, trail);
-                let blocked = found.as_ref().err().cloned().inspect(|_| self.end_vms());
+                let blocked = found
+                    .as_ref()
+                    .err()
+                    .cloned()
+                    .inspect(|_| self.tools.end_vms());
                 (found, blocked)
             });
             let found = found.map_err(|it| it.obstacle)?;
@@ -169,7 +178,7 @@ impl Executor {
         base: Option<&[FileChange]>,
         trail: &mut AccessLog,
     ) -> Result<Rehearsal, Blocked> {
-        let limit = self.config.policy.tests_limit();
+        let limit = self.tools.config.policy.tests_limit();
         let request = |verb, fields| MixRequest {
             project,
             environment: "test",
@@ -181,7 +190,9 @@ impl Executor {
             || vec!["history".to_owned()],
             |base| fields(project, wanted, base),
         );
-        let answer = self.run_mix(&request(Verb::Migrations, fields), None, trail)?;
+        let answer = self
+            .tools
+            .run_mix(&request(Verb::Migrations, fields), None, trail)?;
         if answer.finished.timed_out {
             return Err(Blocked::tests_out_of_time(
                 "the migrations did not finish",
@@ -189,19 +200,15 @@ impl Executor {
             ));
         }
         let output = answer.finished.combined();
-        let known = obstacles::explain(&answer.needs(), &output, self).filter(|it| it.is_certain);
-        let broken = |why| {
-            Blocked::new(
-                format!("the migrations could not be rehearsed: {why}"),
-                "try `MIX_ENV=test mix ecto.migrate` yourself; see docs/migrations.md",
-            )
-        };
+        let known =
+            obstacles::explain(&answer.needs(), &output, self.tools).filter(|it| it.is_certain);
+
         let Some(events) = answer
             .text("migrations")
             .filter(|_| answer.status == VmStatus::Ok)
         else {
             return Err(known.unwrap_or_else(|| {
-                broken(telling_line(&output).unwrap_or_else(|| answer.finished.end()))
+                not_rehearsed(&telling_line(&output).unwrap_or_else(|| answer.finished.end()))
             }));
         };
         let trail = RefCell::new(trail);
@@ -210,29 +217,41 @@ impl Executor {
                 .iter()
                 .any(|it| it.path.ends_with(".ex") || it.path.contains("config/"));
             let copy = if has_other_code {
-                Some(self.copy_before(base?).ok()?)
+                Some(
+                    self.tools
+                        .copy_before(BaseTree::before(base?).without_work.first()?)
+                        .ok()?,
+                )
             } else {
                 None
             };
-            self.run_mix(
-                &request(Verb::Schemas, Vec::new()),
-                copy.as_ref(),
-                &mut trail.borrow_mut(),
-            )
-            .ok()?
-            .text("schemas")
+            self.tools
+                .run_mix(
+                    &request(Verb::Schemas, Vec::new()),
+                    copy.as_ref(),
+                    &mut trail.borrow_mut(),
+                )
+                .ok()?
+                .text("schemas")
         });
         let inputs = RehearsalInputs {
-            root: &self.sandbox().inside(&self.shown_root(None)),
+            root: &self.tools.sandbox().inside(&self.tools.shown_root(None)),
             wanted,
-            source: &|path| self.text_or_empty(path),
+            source: &|path| self.tools.text_or_empty(path),
             selected_before: &|| selected.clone(),
         };
-        let found = judge(&events, &inputs).map_err(|error| broken(error.to_string()))?;
+        let found = judge(&events, &inputs).map_err(|error| not_rehearsed(&error.to_string()))?;
         known
             .filter(|_| !found.is_whole() && !found.fails(false))
             .map_or(Ok(found), Err)
     }
+}
+
+fn not_rehearsed(why: &str) -> Blocked {
+    Blocked::new(
+        format!("the migrations could not be rehearsed: {why}"),
+        "try `MIX_ENV=test mix ecto.migrate` yourself; see docs/migrations.md",
+    )
 }
 
 /// As `project_vm/migrations.exs` reads them.

@@ -1,5 +1,6 @@
 //! The project's own checks, such as `mix credo`: further steps of a verdict, once the person has granted them.
 
+use aiex_contract::StepStatus;
 use std::{collections::BTreeSet, path::Path};
 
 use aiex_tool_calls::RunCommand;
@@ -20,64 +21,54 @@ use aiex_verification::{
 /// The shell's exit code for a program that is not there.
 const EXIT_NOT_FOUND: i32 = 127;
 
-impl Executor {
+/// Runs shell commands as steps.
+pub(in crate::executor) struct ProjectChecks<'t> {
+    pub(in crate::executor) tools: &'t Executor,
+}
+
+impl ProjectChecks<'_> {
     /// A step for each; those that the project proposes are offered first.
     pub(super) fn own_checks(&self, trail: &mut AccessLog) -> Vec<VerdictStep> {
-        let proposed = self.config.policy.proposed_checks.iter().cloned();
+        let proposed = self.tools.config.policy.proposed_checks.iter().cloned();
         let mut checks = BTreeSet::from_iter(proposed.map(Grant::Check));
         let open = checks
             .iter()
-            .filter(|it| self.standing(it) == GrantStanding::Open);
+            .filter(|it| self.tools.standing(it) == GrantStanding::Open);
         let open = Vec::from_iter(open.cloned());
-        self.is_granted_on_offer(&open);
-        checks.extend(self.grants().granted.clone());
+        self.tools.is_granted_on_offer(&open);
+        checks.extend(self.tools.grants().granted.clone());
         let steps = checks.iter().filter_map(|grant| {
             let Grant::Check(script) = grant else {
                 return None;
             };
             let name = script.replace('\n', " ");
-            let why_not = match self.standing(grant) {
+            let why_not = match self.tools.standing(grant) {
                 GrantStanding::Granted => return Some(self.check_step(&name, script, trail)),
                 GrantStanding::Forbidden(explanation) => explanation,
                 GrantStanding::Open | GrantStanding::Declined => {
                     "it is not granted; see: aiex create grant --help".to_owned()
                 }
             };
-            Some(step(&name, "skipped", why_not, 0))
+            Some(step(&name, StepStatus::Skipped, why_not, 0))
         });
         steps.collect()
     }
 
-    /// The verdict on a command that changed no Elixir, which the last check of a turn would not look at.
-    pub(in crate::executor) fn check_other_files(&self, outcome: &mut crate::ToolOutcome) {
-        let paths = Vec::from_iter(outcome.changes.iter().map(|it| &it.path));
-        let has_checks = !self.config.policy.proposed_checks.is_empty()
+    pub(super) fn has_checks(&self) -> bool {
+        !self.tools.config.policy.proposed_checks.is_empty()
             || self
+                .tools
                 .grants()
                 .granted
                 .iter()
-                .any(|it| matches!(it, Grant::Check(_)));
-        let is_elixir = |path: &&String| [".ex", ".exs", "eex"].iter().any(|it| path.ends_with(it));
-        if !has_checks
-            || paths.is_empty()
-            || paths.iter().any(is_elixir)
-            || !self.memory().is_free_request
-        {
-            return;
-        }
-        if let Ok(wanted) = serde_json::from_value(serde_json::json!({"paths": paths})) {
-            let checked = super::super::check(|trail| self.verify_paths(&wanted, trail));
-            outcome.output += &format!("\n{}", checked.output);
-            outcome.accesses.extend(checked.accesses);
-            outcome.verdict = checked.verdict;
-        }
+                .any(|grant| matches!(grant, Grant::Check(_)))
     }
 
     /// The step of a command that the request names. Needs no grant.
     pub(super) fn required_step(&self, script: &str, trail: &mut AccessLog) -> VerdictStep {
         // without a change, nothing has been built yet
-        let built = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)
-            .and_then(|_build| self.follow_build(&WorkspacePath::root(), "test"));
+        let built = Lock::wait_unless(&self.tools.build_lock("test"), &self.tools.cancellation)
+            .and_then(|_build| self.tools.follow_build(&WorkspacePath::root(), "test"));
         if let Err(error) = built {
             trail.refused("execute", script, &error);
         }
@@ -101,12 +92,17 @@ impl Executor {
             }
         };
         let output = finished.combined();
-        trail.allowed_with("execute", script, self.tier_note(), output.len() as u64);
+        trail.allowed_with(
+            "execute",
+            script,
+            self.tools.tier_note(),
+            output.len() as u64,
+        );
         trail.extend(&finished.accesses);
         let is_missing =
             finished.exit == Some(EXIT_NOT_FOUND) || output.contains("** (Mix) The task ");
         if finished.succeeded() {
-            step(name, "passed", "", finished.duration_ms)
+            step(name, StepStatus::Passed, "", finished.duration_ms)
         } else if output.contains("could not compile dependency") {
             let cause = "a dependency does not compile in the sandbox".to_owned();
             unchecked(
@@ -120,17 +116,21 @@ impl Executor {
             let remedy = "make it work in the test environment, or revoke it: aiex revoke grant check COMMAND";
             unchecked(cause.map_or_else(|| finished.end(), str::to_owned), remedy)
         } else {
-            step(name, "failed", output, finished.duration_ms)
+            step(name, StepStatus::Failed, output, finished.duration_ms)
         }
     }
 
     /// In a copy, as `mix precommit` formats and unlocks.
     fn run_check(&self, script: &str) -> Result<Finished> {
-        let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
-        let copy = self.copy_project()?;
+        let _build = Lock::wait_unless(&self.tools.build_lock("test"), &self.tools.cancellation)?;
+        let copy = self.tools.copy_project()?;
         let finished = self.run_check_in(&copy, script)?;
         let root = WorkspacePath::root();
-        if !finished.succeeded() && self.lend_own_dependencies(&copy, &root, &finished.combined()) {
+        if !finished.succeeded()
+            && self
+                .tools
+                .lend_own_dependencies(&copy, &root, &finished.combined())
+        {
             return self.run_check_in(&copy, script);
         }
         Ok(finished)
@@ -143,19 +143,26 @@ impl Executor {
             program: Path::new(&words[0]),
             words: &words[1..],
             environment: "test",
-            limit: self.config.policy.command_limit(None, Policy::COMMAND_MAX),
+            limit: self
+                .tools
+                .config
+                .policy
+                .command_limit(None, Policy::COMMAND_MAX),
         };
-        let mut job = self.copied_job(copy, &start)?;
-        let exchange = Exchange::new(self.sandbox().place())?;
-        if self.may_start_mix(&RunCommand::of_words(words.to_vec()).parts()) {
-            let build = self.build_directory(start.project, copy.build_name());
-            self.lend_stand_in(&mut job, &exchange, "")?;
+        let mut job = self.tools.copied_job(copy, &start)?;
+        let exchange = Exchange::new(self.tools.sandbox().place())?;
+        if self
+            .tools
+            .may_start_mix(&RunCommand::of_words(words.to_vec()).parts())
+        {
+            let build = self.tools.build_directory(start.project, copy.build_name());
+            self.tools.lend_stand_in(&mut job, &exchange, "")?;
             job.env.push(("MIX_ENV".to_owned(), "test".to_owned()));
             job.env.push((
                 mix_in_scripts::build_variable("test"),
                 build.display().to_string(),
             ));
         }
-        self.run_job(script, &job)
+        self.tools.run_job(script, &job)
     }
 }

@@ -60,12 +60,6 @@ impl Executor {
     }
 }
 
-pub(super) fn labels<'t>(tests: impl IntoIterator<Item = &'t TalliedTest>) -> Vec<String> {
-    let mut labels = Vec::from_iter(tests.into_iter().map(TalliedTest::label));
-    labels.sort();
-    labels
-}
-
 /// Nothing for no names.
 pub(super) fn listed(heading: &str, names: &[String]) -> Option<String> {
     let more = (names.len() > NAMES_MAX).then(|| format!("and {} more", names.len() - NAMES_MAX));

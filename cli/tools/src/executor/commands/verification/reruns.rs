@@ -1,177 +1,168 @@
-//! Runs new failures again, to tell what a change broke from what fails by chance or by the order of the files.
+//! Makes the runs that `aiex_verification::blame` asks for.
 
+use std::collections::BTreeSet;
+
+use aiex_checkpoints::Overlay;
 use aiex_verification::{
+    blame::{self, Blame, Inquiry, Rerun, SuiteRun, Undecided},
     obstacles::Blocked,
-    project_vm::Verb,
-    tally::{TalliedTest, Tally, counted, new_failures},
+    project_vm::{SEED_FIELD, Verb, VmStatus},
+    selection::is_test,
 };
 
 use super::{
     super::{
-        super::Executor,
         mix::{MixAnswer, MixRequest},
         project_copy::Copy,
     },
-    affected_tests::{Round, RoundEnd, tally},
-    failed_tests::{JudgedRound, files_of},
+    affected_tests::{Round, tally},
+    verifier::Verifier,
 };
-use crate::access_log::AccessLog;
+use crate::{Error, WorkspacePath, access_log::AccessLog};
 
-/// In a warm VM, in a new one, without the change, and once more.
-const RUNS_OF_A_FAILURE: u128 = 4;
+/// Runs in the base that are remembered before all are forgotten.
+const BASE_RUNS_MAX: usize = 200;
 
-impl Executor {
-    /// Failures that their files alone do not have in the project as it was. One that does not come again is chance.
-    pub(super) fn judge_new(
+impl Verifier<'_> {
+    /// Ends because no run is asked for twice, and each tree has at most two.
+    pub(super) fn blame(
         &self,
         round: &Round<'_>,
-        ran: &Tally,
-        new: &[TalliedTest],
+        run: &SuiteRun,
+        obstacle: Option<Blocked>,
         trail: &mut AccessLog,
-    ) -> JudgedRound {
-        self.end_warm_vms();
-        if !self.have_passed(&self.run_files(round, &files_of(new), None, trail)?, new)? {
-            return Ok(RoundEnd::Fails);
-        }
-        let holds = |how: &str| {
-            Ok(RoundEnd::Holds(Some(format!(
-                "{} {how} ({})",
-                counted(new.len(), "test"),
-                new[0].name
-            ))))
+    ) -> Result<Blame, Blocked> {
+        let base = &self.requested.base;
+        let named = round
+            .files
+            .iter()
+            .filter(|file| self.tools.is_named_in_request(&round.project.child(file)));
+        let inquiry = Inquiry {
+            purpose: self.purpose(),
+            run,
+            files: round.files,
+            trees: base.without_work.len(),
+            sides: base.sides.len(),
+            is_base_whole: base.is_whole,
+            changed: &within(round.project, base.paths()),
+            required: &named.cloned().collect(),
+            obstacle,
+            is_warm: self.is_warm(),
+            failed_warm: &self.failed_warm,
+            limit: self.tools.config.policy.tests_limit(),
         };
-        // an earlier file may have left state behind
-        let mut order = leading_to(round, ran, new);
-        self.end_warm_vms();
-        if order.len() <= 1
-            || round.pass.runs_whole.get()
-            || self.have_passed(&self.run_in_order(round, &order, None, trail)?, new)?
-        {
-            return holds("failed once and passed when run again");
+        let mut done = Vec::new();
+        loop {
+            let rerun = match blame::next(&inquiry, &done) {
+                Ok(blame) => return Ok(blame),
+                Err(Undecided::Blocked(blocked)) => return Err(blocked),
+                Err(Undecided::Needs(rerun)) => rerun,
+            };
+            let result = match rerun.tree.and_then(|tree| base.trees().nth(tree)) {
+                Some(tree) if tree.is_empty() => Some(run.clone()),
+                Some(tree) => self.run_in_base(round.project, tree, &rerun, trail)?,
+                None => {
+                    self.tools.end_warm_vms();
+                    Some(self.run_again(round.project, &rerun, None, trail)?)
+                }
+            };
+            done.push((rerun, result));
         }
-        let copy = self.copy_before(&self.to_undo(round))?;
-        order.retain(|it| copy.tree().join(round.project.child(it).as_str()).is_file());
-        let before = self.whole_tally(
-            &self.run_in_order(round, &order, Some(&copy), trail)?,
-            new,
-            "without the change",
-        )?;
-        if new_failures(&before.failures(), new).is_empty() {
-            return holds(
-                "passed alone and failed after other test files, also without the change",
-            );
-        }
-        Ok(RoundEnd::Fails)
     }
 
-    fn have_passed(&self, rerun: &MixAnswer, tests: &[TalliedTest]) -> Result<bool, Blocked> {
-        if new_failures(&tally(rerun).failures(), tests).len() < tests.len() {
-            return Ok(false);
-        }
-        let ran = self.whole_tally(rerun, tests, "a second time")?;
-        Ok(rerun.status.goes_on()
-            && tests.iter().all(|test| {
-                ran.0
-                    .iter()
-                    .any(|it| it.has_passed() && it.is_same_test(test))
-            }))
-    }
-
-    fn run_in_order(
+    /// A file that the tree lacks may be any of those that are gone since, so they run in its place.
+    fn run_in_base(
         &self,
-        round: &Round<'_>,
-        files: &[String],
+        project: &WorkspacePath,
+        tree: &Overlay,
+        rerun: &Rerun,
+        trail: &mut AccessLog,
+    ) -> Result<Option<SuiteRun>, Error> {
+        let mut files = rerun.files.clone();
+        files.retain(|file| tree.get(project.child(file).as_str()) != Some(&None));
+        if files.len() < rerun.files.len() {
+            let gone = tree.iter().filter(|(path, blob)| {
+                blob.is_some() && is_test(path) && !self.files.contains_key(*path)
+            });
+            files.extend(within(project, gone.map(|(path, _)| path)));
+        }
+        if files.is_empty() {
+            return Ok(None);
+        }
+        let rerun = Rerun { files, ..*rerun };
+        let key = format!("{} {} {rerun:?}", self.key_of(project, tree), self.seed());
+        if let Some(known) = self.tools.memory().base_runs.get(&key) {
+            return Ok(Some(known.clone()));
+        }
+        let run = self.run_again(project, &rerun, Some(&self.tools.copy_before(tree)?), trail)?;
+        if run.status != VmStatus::Ended && self.is_tree_steady() {
+            let known = &mut self.tools.memory().base_runs;
+            if known.len() >= BASE_RUNS_MAX {
+                known.clear();
+            }
+            known.insert(key, run.clone());
+        }
+        Ok(Some(run))
+    }
+
+    fn run_again(
+        &self,
+        project: &WorkspacePath,
+        rerun: &Rerun,
         copy: Option<&Copy>,
         trail: &mut AccessLog,
-    ) -> crate::error::Result<MixAnswer> {
-        let request = MixRequest {
-            project: round.project,
-            environment: "test",
-            verb: Verb::Batches,
-            fields: [&[String::new(), files.len().to_string()], files].concat(),
-            limit: self.config.policy.tests_limit(),
+    ) -> Result<SuiteRun, Error> {
+        let request = if self.runs_whole.get() {
+            self.test_request(project, Verb::Test, Vec::new())
+        } else if rerun.in_order {
+            let unrecorded_and_all_due = [String::new(), rerun.files.len().to_string()];
+            self.test_request(
+                project,
+                Verb::Batches,
+                [&unrecorded_and_all_due, &rerun.files[..]].concat(),
+            )
+        } else {
+            self.test_request(project, Verb::Test, rerun.files.clone())
         };
-        self.run_mix(&request, copy, trail)
+        Ok(suite_run(&self.tools.run_mix(&request, copy, trail)?))
     }
 
-    /// All runs of a failing test must fit into the time limit.
-    pub(super) fn check_rerun_time(
+    /// With the verdict's seed, and a time limit of its own.
+    pub(super) fn test_request<'r>(
         &self,
-        round: &Round<'_>,
-        failures: &[TalliedTest],
-    ) -> Result<(), Blocked> {
-        let limit = self.config.policy.tests_limit();
-        match too_slow(failures, limit)
-            .filter(|_| !failures.iter().any(|it| self.must_pass(round, it)))
-        {
-            None => Ok(()),
-            Some(test) => Err(Blocked::tests_out_of_time(
-                &format!(
-                    "{} failed after {} s, too slowly to compare it with the old code",
-                    test.label(),
-                    test.time_us / 1_000_000
-                ),
-                limit.as_secs(),
-            )),
-        }
-    }
-
-    /// A rerun that did not finish proves nothing.
-    pub(super) fn whole_tally(
-        &self,
-        rerun: &MixAnswer,
-        failed: &[TalliedTest],
-        how: &str,
-    ) -> Result<Tally, Blocked> {
-        match failed.first().filter(|_| rerun.finished.timed_out) {
-            None => Ok(tally(rerun)),
-            Some(test) => Err(Blocked::tests_out_of_time(
-                &format!(
-                    "{} failed, and running it {how} did not finish",
-                    test.label()
-                ),
-                self.config.policy.tests_limit().as_secs(),
-            )),
+        project: &'r WorkspacePath,
+        verb: Verb,
+        mut fields: Vec<String>,
+    ) -> MixRequest<'r> {
+        fields.push(format!("{SEED_FIELD}{}", self.seed()));
+        MixRequest {
+            project,
+            environment: "test",
+            verb,
+            fields,
+            limit: self.tools.config.policy.tests_limit(),
         }
     }
 }
 
-/// The files in the order in which they ran, up to the last of these failures.
-pub(super) fn leading_to(round: &Round<'_>, ran: &Tally, failures: &[TalliedTest]) -> Vec<String> {
-    let end = ran
-        .0
-        .iter()
-        .rposition(|it| failures.contains(it))
-        .map_or(0, |at| at + 1);
-    let mut unseen = std::collections::BTreeSet::from_iter(round.files);
-    ran.0[..end]
-        .iter()
-        .filter_map(|it| it.file.clone())
-        .filter(|it| unseen.remove(it))
+pub(super) fn suite_run(answer: &MixAnswer) -> SuiteRun {
+    SuiteRun {
+        status: answer.status,
+        timed_out: answer.finished.timed_out,
+        output: answer.finished.combined(),
+        tally: tally(answer),
+    }
+}
+
+/// Those of the paths that lie in a project, relative to it.
+fn within<'p>(
+    project: &WorkspacePath,
+    paths: impl Iterator<Item = &'p String>,
+) -> BTreeSet<String> {
+    let paths = paths
+        .flat_map(|path| WorkspacePath::parse(path))
+        .filter(|path| path.is_beneath(project));
+    paths
+        .map(|path| path.relative_to(project).to_owned())
         .collect()
-}
-
-/// The quickest failure, if even its runs do not fit.
-fn too_slow(failures: &[TalliedTest], limit: std::time::Duration) -> Option<&TalliedTest> {
-    failures
-        .iter()
-        .min_by_key(|it| it.time_us)
-        .filter(|it| u128::from(it.time_us) * RUNS_OF_A_FAILURE > limit.as_micros())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn one_quick_failure_is_enough_to_compare() {
-        let ran =
-            Tally::read("{\"event\":\"test\",\"time_us\":26}\n{\"event\":\"test\",\"time_us\":25}")
-                .0;
-        let limit = std::time::Duration::from_micros(100);
-        assert_eq!(
-            [too_slow(&ran[..1], limit), too_slow(&ran, limit)],
-            [ran.first(), None]
-        );
-    }
 }

@@ -2,7 +2,7 @@
 
 use aiex_verification::{scripts, warnings};
 
-use super::super::super::Executor;
+use super::verifier::Verifier;
 use crate::{
     Verdict,
     path::WorkspacePath,
@@ -12,16 +12,16 @@ use crate::{
 /// Lines of scripts that a verdict lists; the rest is counted.
 const USES_MAX: usize = 10;
 
-impl Executor {
+impl Verifier<'_> {
     pub(super) fn with_scripts(&self, claim: &[String], verdict: &mut Verdict) {
         let removed = scripts::removed_names(claim);
-        if removed.is_empty() || !verdict.passed() {
+        if removed.is_empty() || verdict.has_failed() {
             return;
         }
         let Some(step) = verdict.steps.iter_mut().find(|it| it.name == "parse") else {
             return;
         };
-        let root = self.workspace.project();
+        let root = self.tools.workspace.project();
         let found = walk(root, &WorkspacePath::root(), WalkFilter::Sources).ok();
         let mut uses = Vec::new();
         for path in found.iter().flat_map(|it| &it.files) {

@@ -2,11 +2,11 @@
 //!
 //! Maps are in the state directory, where project code cannot write.
 
-use std::{fs, path::PathBuf, sync::Arc};
+use std::{fs, sync::Arc};
 
 use aiex_verification::{
     beam::CompiledModule,
-    inputs::{FileHashes, Input, Inputs},
+    inputs::Inputs,
     layout::Layout,
     obstacles::Blocked,
     project_vm::{Verb, VmStatus},
@@ -16,17 +16,17 @@ use aiex_verification::{
 
 use super::{
     super::{
-        super::{Executor, create_private},
+        super::create_private,
         mix::{MixAnswer, MixRequest},
     },
-    compile::{COMPILE_LIMIT, Pass},
+    compile::COMPILE_LIMIT,
+    verifier::Verifier,
 };
 use crate::{
     Root, TEST_MAPS, WorkspacePath,
     access_log::AccessLog,
     build_seed::{names, source_files},
     digest::parts_hash,
-    walk::{WalkFilter, walk},
 };
 
 /// The tests of one Mix project or umbrella, after it was compiled.
@@ -35,15 +35,17 @@ pub(super) struct Suite {
     pub(super) layout: Layout,
     pub(super) now: Inputs,
     pub(super) map: TestMap,
+    /// What the VM has asked of the machine so far.
+    pub(super) needs: String,
     modules: Vec<Arc<CompiledModule>>,
     machine: String,
 }
 
-impl Executor {
+impl Verifier<'_> {
     pub(super) fn suite(
         &self,
         project: &WorkspacePath,
-        pass: &Pass<'_>,
+
         trail: &mut AccessLog,
     ) -> Result<Suite, Blocked> {
         let request = MixRequest {
@@ -53,7 +55,7 @@ impl Executor {
             fields: Vec::new(),
             limit: COMPILE_LIMIT,
         };
-        let answer = self.run_mix(&request, None, trail)?;
+        let answer = self.tools.run_mix(&request, None, trail)?;
         let lines = answer
             .text("layout")
             .filter(|_| answer.status == VmStatus::Ok);
@@ -64,68 +66,51 @@ impl Executor {
                 None,
             )
         })?;
-        let mut layout = Layout::read(&lines, &self.sandbox().inside(&self.shown_root(None)));
+        let mut layout = Layout::read(
+            &lines,
+            &self.tools.sandbox().inside(&self.tools.shown_root(None)),
+        );
         layout.tests.retain(|it| {
-            self.rules
-                .check_read(&self.config.project_root.join(it))
+            self.tools
+                .rules
+                .check_read(&self.tools.config.project_root.join(it))
                 .is_ok()
         });
         let (mut modules, mut machine, mut map) = Default::default();
         if layout.can_record {
             let build = Root::open(
-                &self.build_directory(
+                &self.tools.build_directory(
                     project,
-                    self.check_copy
+                    self.tools
+                        .check_copy
                         .as_ref()
                         .map_or("test", |it| it.build_name()),
                 ),
                 false,
             )?;
             modules = Vec::from_iter(layout.applications.iter().flat_map(|it| {
-                self.read_files()
-                    .modules(&build, it, &self.config.state_dir)
+                self.tools
+                    .read_files()
+                    .modules(&build, it, &self.tools.config.state_dir)
             }));
-            let mut variables = self.passed_variables();
+            let mut variables = self.tools.passed_variables();
             variables.retain(|(name, _)| !["USER", "LOGNAME"].contains(&name.as_str()));
             machine = format!(
                 "{} {variables:?} {:?}",
                 self.dependencies_hash(project),
-                self.services()
+                self.tools.services()
             );
-            map = TestMap::from_bytes(&fs::read(self.map_file(project)).unwrap_or_default());
+            map = TestMap::from_bytes(&fs::read(self.tools.map_file(project)).unwrap_or_default());
         }
         Ok(Suite {
             project: project.clone(),
-            now: Inputs::new(&modules, pass.files.clone(), &layout, &machine),
+            now: Inputs::new(&modules, self.files.clone(), &layout, &machine),
             layout,
             map,
             modules,
             machine,
+            needs: answer.needs(),
         })
-    }
-
-    /// Of the files that project code sees; none in a project that is too large to know, where nothing is recorded then.
-    pub fn file_hashes(&self) -> FileHashes {
-        let project = self.workspace.project();
-        let copy = self
-            .check_copy
-            .as_ref()
-            .and_then(|it| Root::open(&it.tree(), false).ok());
-        let found = walk(project, &WorkspacePath::root(), WalkFilter::Sources)
-            .ok()
-            .filter(|it| !it.truncated)
-            .unwrap_or_default();
-        let mut read = self.read_files();
-        found
-            .files
-            .iter()
-            .filter_map(|path| {
-                Some((
-                    path.to_string(),
-                    read.hash(copy.as_ref().unwrap_or(project), path)?,
-                ))
-            })
-            .collect()
     }
 
     /// Takes in a run in which each of `files` was a batch.
@@ -138,11 +123,11 @@ impl Executor {
     ) {
         let afterwards = Inputs::new(
             &suite.modules,
-            self.file_hashes(),
+            self.tools.file_hashes_with(&self.requested.base),
             &suite.layout,
             &suite.machine,
         );
-        let root = self.sandbox().inside(&self.shown_root(None));
+        let root = self.tools.sandbox().inside(&self.tools.shown_root(None));
         let (mut run, mut ran, mut passed) =
             (Recording::new(&suite.now, &root), Vec::new(), Vec::new());
         for line in answer.text("batches").unwrap_or_default().lines() {
@@ -181,36 +166,21 @@ impl Executor {
     }
 
     fn save_map(&self, suite: &Suite) {
-        create_private(&self.config.state_dir.join(TEST_MAPS)).ok();
-        if let Err(error) = fs::write(self.map_file(&suite.project), suite.map.to_bytes()) {
+        create_private(&self.tools.config.state_dir.join(TEST_MAPS)).ok();
+        if let Err(error) = fs::write(self.tools.map_file(&suite.project), suite.map.to_bytes()) {
             tracing::warn!(%error, "could not save the test map; these tests will run again");
         }
-    }
-
-    /// The maps of all Mix projects here.
-    pub fn test_maps(&self) -> Vec<TestMap> {
-        let directory = self.config.state_dir.join(TEST_MAPS);
-        names(&directory)
-            .iter()
-            .flat_map(|it| fs::read(directory.join(it)))
-            .map(|it| TestMap::from_bytes(&it))
-            .collect()
-    }
-
-    fn map_file(&self, project: &WorkspacePath) -> PathBuf {
-        self.config
-            .state_dir
-            .join(TEST_MAPS)
-            .join(&parts_hash(&[project.as_str()])[..32])
+        self.tools.worktrees().share_maps();
     }
 
     /// Of their content, which is read again only when the build's record of them has changed.
     fn dependencies_hash(&self, project: &WorkspacePath) -> String {
         let (root, build) = (
-            self.workspace.project(),
-            self.build_directory(project, "test"),
+            self.tools.workspace.project(),
+            self.tools.build_directory(project, "test"),
         );
         let Some(directory) = self
+            .tools
             .dependencies(project)
             .map(|it| root.location().join(it.as_str()))
         else {
@@ -239,15 +209,4 @@ impl Executor {
         fs::write(kept, key + &hash).ok();
         hash
     }
-}
-
-/// True for a file that a test was seen to read, or whose directory it listed.
-pub(super) fn is_read(maps: &[TestMap], path: &str) -> bool {
-    let directory = path.rsplit_once('/').map(|it| it.0);
-    let is_it = |input: &Input| {
-        matches!(input, Input::File(it) if it == path)
-            || matches!(input, Input::Directory(it) if Some(it.as_str()) == directory)
-    };
-    maps.iter()
-        .any(|it| it.users(is_it).values().any(Option::is_some))
 }

@@ -1,13 +1,19 @@
 //! What the tests step says: how many files ran, why the others did not, and which changed functions no test ran.
 
-use std::{collections::BTreeMap, time::Duration};
+use aiex_contract::StepStatus;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use aiex_contract::{TestFiles, TestStandings};
 use aiex_verification::{
+    blame::{Blame, too_few_pass},
+    obstacles::Blocked,
     output_sanitizing::clip,
     selection::TestSelection,
     step,
-    tally::{Tally, counted},
+    tally::{Tally, counted, files_of},
 };
 
 use super::red_tests::{self, NAMES_MAX};
@@ -20,6 +26,11 @@ pub(super) struct TestsSummary {
     pub(super) tests: TestStandings,
     /// Of the time limit; reruns do not count.
     pub(super) spent: Duration,
+    /// Variables that the project read and did not get.
+    pub(super) withheld: BTreeSet<String>,
+    /// What a failed run asked of the machine in vain.
+    pub(super) obstacle: Option<Blocked>,
+    lacks_base: bool,
     stopwatch: Stopwatch,
     /// The last one is being tested.
     projects: Vec<ProjectTests>,
@@ -35,8 +46,11 @@ struct ProjectTests {
 }
 
 impl TestsSummary {
-    pub(super) fn new(stopwatch: Stopwatch) -> Self {
+    pub(super) fn new(stopwatch: Stopwatch, lacks_base: bool) -> Self {
         Self {
+            withheld: BTreeSet::new(),
+            obstacle: None,
+            lacks_base,
             tests: TestStandings::default(),
             spent: Duration::ZERO,
             stopwatch,
@@ -77,13 +91,54 @@ impl TestsSummary {
         }
     }
 
-    pub(super) fn remark(&mut self, remark: Option<String>) {
+    pub(super) fn take_in(&mut self, blame: &Blame, ran: &Tally) {
+        let TestStandings {
+            newly_failing,
+            new_and_failing,
+            must_pass,
+            failing_before,
+            ..
+        } = blame.tests.clone();
+        self.tests.newly_failing.extend(newly_failing);
+        self.tests.new_and_failing.extend(new_and_failing);
+        self.tests.must_pass.extend(must_pass);
+        self.tests.failing_before.extend(failing_before);
+        let mut new = ran.failures();
+        new.retain(|test| !blame.tests.failing_before.contains(&test.label()));
+        let repeat = new.first().and_then(|test| test.seed).map(|seed| {
+            let files = Vec::from_iter(files_of(&new).iter().map(|file| shell_word(file)));
+            format!("to repeat: mix test {} --seed {seed}", files.join(" "))
+        });
+        let prefix = self.projects.last().map_or("", |project| &project.prefix);
         self.remarks.extend(
-            self.projects
-                .last()
-                .zip(remark)
-                .map(|(project, it)| format!("{}{it}", project.prefix)),
+            blame
+                .remark
+                .iter()
+                .chain(&repeat)
+                .map(|remark| format!("{prefix}{remark}")),
         );
+    }
+
+    pub(super) fn too_few_pass(&self, other_files: usize) -> Option<Blocked> {
+        too_few_pass(
+            &self.projects.last()?.ran,
+            other_files,
+            self.obstacle.as_ref(),
+        )
+    }
+
+    pub(super) fn leave_none_out(&mut self) {
+        if let Some(project) = self.projects.last_mut() {
+            project.files.unaffected = 0;
+        }
+    }
+
+    fn withheld_line(&self) -> Option<String> {
+        let first = self.withheld.first()?;
+        let names = Vec::from_iter(self.withheld.iter().map(String::as_str)).join(", ");
+        Some(format!(
+            "read by the project, and not passed from your shell: {names} (aiex create grant variable {first})"
+        ))
     }
 
     pub(super) fn end(&mut self, functions: Option<Vec<(String, bool)>>) {
@@ -118,8 +173,13 @@ impl TestsSummary {
             }
         }));
         told.extend(red_tests::names(&self.tests));
+        told.extend(self.lacks_base.then(|| {
+            "the tree before the change is not known, so every failure counts".to_owned()
+        }));
+        told.append(&mut self.remarks);
+        told.extend(self.withheld_line());
         told.push(red_tests::details(ran, &self.tests, output));
-        self.concluded("failed", &told)
+        self.concluded(StepStatus::Failed, &told)
     }
 
     pub(super) fn holds(mut self) -> VerdictStep {
@@ -141,7 +201,7 @@ impl TestsSummary {
         if parts.is_empty() {
             return step(
                 "tests",
-                "skipped",
+                StepStatus::Skipped,
                 "there is no test file to run",
                 self.stopwatch.elapsed_ms(),
             );
@@ -161,14 +221,23 @@ impl TestsSummary {
             "changed, and run by no passing test file",
             &self.tests.untested,
         ));
-        let has_passed = self.projects.iter().any(|it| {
-            it.ran.passed() > 0 || it.files.total > 0 && it.files.unaffected == it.files.total
-        });
-        self.concluded(if has_passed { "passed" } else { "skipped" }, &told)
+        told.extend(self.withheld_line());
+        let has_passed = self
+            .projects
+            .iter()
+            .any(|project| project.ran.passed() + project.files.unaffected > 0);
+        self.concluded(
+            if has_passed {
+                StepStatus::Passed
+            } else {
+                StepStatus::Skipped
+            },
+            &told,
+        )
     }
 
     /// The names of tests are not cut as other details are.
-    fn concluded(&mut self, status: &str, lines: &[String]) -> VerdictStep {
+    fn concluded(&mut self, status: StepStatus, lines: &[String]) -> VerdictStep {
         let mut tests = std::mem::take(&mut self.tests);
         let TestStandings {
             newly_failing,
@@ -212,5 +281,16 @@ impl ProjectTests {
             self.files.ran,
             counted(self.files.total, "file")
         )
+    }
+}
+
+fn shell_word(text: &str) -> String {
+    if text
+        .chars()
+        .all(|letter| letter.is_alphanumeric() || "_-./".contains(letter))
+    {
+        text.to_owned()
+    } else {
+        format!("'{}'", text.replace('\'', r"'\''"))
     }
 }

@@ -2,7 +2,7 @@
 
 use super::super::super::Executor;
 use crate::{
-    FileChange, Verdict,
+    Verdict,
     build_seed::signature,
     path::WorkspacePath,
     walk::{WalkFilter, walk},
@@ -38,26 +38,18 @@ impl Executor {
         ))
     }
 
-    pub(super) fn keep_verdict(
-        &self,
-        tree: Option<String>,
-        changes: &[FileChange],
-        verdict: &Verdict,
-    ) {
+    /// `paths` are all that it covered.
+    pub(super) fn keep_verdict(&self, tree: Option<String>, paths: Vec<String>, verdict: &Verdict) {
         let holds =
-            verdict.passed() && verdict.obstacle().is_none() && !self.cancellation.is_wanted();
-        self.memory().verified.verdict = tree.filter(|_| holds).map(|tree| {
-            (
-                tree,
-                changes.iter().map(|it| it.path.clone()).collect(),
-                verdict.clone(),
-            )
-        });
+            !verdict.has_failed() && verdict.obstacle().is_none() && !self.cancellation.is_wanted();
+        self.memory().verified.verdict = tree
+            .filter(|_| holds)
+            .map(|tree| (tree, paths, verdict.clone()));
     }
 
-    pub(super) fn known_verdict(&self, files: &[FileChange]) -> Option<Verdict> {
+    pub(super) fn known_verdict(&self, files: &[String]) -> Option<Verdict> {
         let (tree, paths, verdict) = self.memory().verified.verdict.clone()?;
-        (files.iter().all(|it| paths.contains(&it.path)) && self.tree_signature()? == tree)
+        (files.iter().all(|file| paths.contains(file)) && self.tree_signature()? == tree)
             .then_some(verdict)
     }
 

@@ -1,0 +1,280 @@
+//! Puts a checkpoint around every call that may change the tree. A store that fails costs the checkpoint, not the call.
+
+use aiex_checkpoints::{
+    Checkpoint, Checkpoints, Config, Error, Evidence, Overwritten, TakeBackScope, WorkStep, named,
+};
+use aiex_contract::{DURING_COMMAND, FileAccess, IGNORED_KEPT, NO_COPY_KEPT, Need, PlannedEffect};
+use aiex_tool_calls::{Commit, Effect, Evaluate, FetchPage, RunTests, effect_of, headline};
+
+use super::{Executor, PreparedCall, session_record::SessionRecord};
+use crate::{ToolCall, ToolOutcome, clock::today_ms};
+
+/// Access records of one command for kept files, and for lost ones.
+const RECORDED_MAX: usize = 100;
+
+/// One call with its checkpoint.
+struct CheckpointedCall<'c> {
+    tools: &'c Executor,
+    store: &'c Config,
+    call: &'c ToolCall,
+    prepared: Option<&'c PreparedCall>,
+    /// Of the session whose work the call is.
+    record: Option<&'c SessionRecord>,
+}
+
+/// With whether the tree has changed.
+type CheckpointedOutcome = (ToolOutcome, Result<bool, Error>);
+
+impl Executor {
+    #[must_use]
+    pub fn keeping_checkpoints_in(mut self, store: Option<Config>) -> Self {
+        self.checkpoints = store;
+        self
+    }
+
+    /// Gives the outcome, and a warning when no checkpoint could be made.
+    pub fn with_checkpoint(
+        &self,
+        call: &ToolCall,
+        prepared: Option<&PreparedCall>,
+        run: impl FnOnce() -> ToolOutcome,
+    ) -> (ToolOutcome, Option<String>) {
+        let effect = effect_of(&call.name);
+        let planned = prepared.map(|prepared| &prepared.effect);
+        if !may_write_tree(call, planned) {
+            return (run(), None);
+        }
+        let is_work = effect != Some(Effect::Check)
+            && !matches!(
+                planned,
+                Some(PlannedEffect::Command {
+                    read_only: true,
+                    ..
+                })
+            );
+        let record = self.session_record().filter(|_| is_work);
+        let was_unchecked = record.as_ref().is_some_and(SessionRecord::is_unchecked);
+        let was_interrupted = was_unchecked && self.has_started(call);
+        record.iter().for_each(|record| record.set_unchecked(true));
+        let run = || {
+            let outcome = run();
+            if outcome
+                .changes
+                .iter()
+                .any(|change| change.path.ends_with(".gitignore"))
+            {
+                record
+                    .iter()
+                    .for_each(SessionRecord::note_changed_ignore_rules);
+            }
+            outcome
+        };
+        let step = self.checkpoints.as_ref().map(|store| CheckpointedCall {
+            tools: self,
+            store,
+            call,
+            prepared,
+            record: record.as_ref(),
+        });
+        let (mut outcome, kept) = match step {
+            Some(step) if matches!(effect, Some(Effect::Write | Effect::Check)) => {
+                step.of_edit(run)
+            }
+            Some(step) => step.of_command(run),
+            None => (run(), Ok(false)),
+        };
+        if let Some(record) = &record {
+            let has_changed = !matches!(kept, Ok(false)) || !outcome.changes.is_empty();
+            if kept.is_err() {
+                record.note_gap();
+            }
+            // a hook may have written after the verdict
+            if outcome.verdict.as_ref().is_some_and(|verdict| verdict.warm) {
+                record.set_unchecked(true);
+            }
+            if has_changed || was_interrupted {
+                self.ask_for_last_check(&mut outcome);
+            } else if !was_unchecked {
+                record.set_unchecked(false);
+            }
+        }
+        (
+            outcome,
+            kept.err()
+                .map(|error| format!("no checkpoint was made: {error}; {}", error.hint())),
+        )
+    }
+}
+
+impl CheckpointedCall<'_> {
+    fn of_edit(&self, run: impl FnOnce() -> ToolOutcome) -> CheckpointedOutcome {
+        // what an edit writes is kept also when it is ignored
+        let paths = self.prepared.map_or_else(
+            || self.tools.paths_to_write(self.call),
+            |prepared| {
+                prepared
+                    .changes()
+                    .into_iter()
+                    .map(|file| file.path)
+                    .collect()
+            },
+        );
+        let paths = paths.into_iter().map(Into::into).collect();
+        let begun = self
+            .open()
+            .and_then(|mut store| store.begin(&self.label(), &self.call.call_id, &paths));
+        begun
+            .iter()
+            .for_each(|begun| self.note(begun, Some(TakeBackScope::AlsoUnknown)));
+        let outcome = run();
+        let writers = self.tools.take_writers();
+        let kept = begun.and_then(|begun| {
+            let evidence = Evidence {
+                writers: writers.as_ref(),
+                ..evidence(&outcome)
+            };
+            let kept = self.open()?.finish(&begun, evidence)?;
+            let has_hook_written = outcome
+                .accesses
+                .iter()
+                .any(|access| access.reason == DURING_COMMAND);
+            let scope = if has_hook_written {
+                TakeBackScope::AlsoUnknown
+            } else {
+                TakeBackScope::Own
+            };
+            self.note(&begun, kept.as_ref().map(|_| scope));
+            Ok(kept.is_some())
+        });
+        (outcome, kept)
+    }
+
+    fn of_command(&self, run: impl FnOnce() -> ToolOutcome) -> CheckpointedOutcome {
+        let watch = self
+            .may_write_git()
+            .then(|| self.tools.git().watch())
+            .flatten();
+        let begun = self
+            .open()
+            .and_then(|mut store| store.begin_command(&self.label(), &self.call.call_id));
+        begun
+            .iter()
+            .for_each(|begun| self.note(&begun.checkpoint, Some(TakeBackScope::AlsoUnknown)));
+        let mut outcome = run();
+        let writers = self.tools.take_writers();
+        let git = watch.map_or(Ok(None), |watch| {
+            watch.finish(self.call.arguments.contains("stash"))
+        });
+        let git = git.unwrap_or_else(|error| {
+            outcome.output += &format!(
+                "\n[what Git brought in counts as this command's work, also for undo: {error}]\n"
+            );
+            None
+        });
+        let kept = begun.and_then(|begun| {
+            let mut store = self.open()?;
+            let evidence = Evidence {
+                writers: writers.as_ref(),
+                git: git.as_ref(),
+                ..evidence(&outcome)
+            };
+            let overwritten = store.finish_command(&begun, evidence)?;
+            record(&mut outcome, &overwritten, self.store);
+            let Ok(kept) = store.read(begun.checkpoint.number) else {
+                self.note(&begun.checkpoint, None);
+                return Ok(false);
+            };
+            store
+                .keep_own_texts(&kept, &mut outcome.changes)
+                .map(|()| true)
+        });
+        (outcome, kept)
+    }
+
+    /// For any other command, `.git` is read-only.
+    fn may_write_git(&self) -> bool {
+        let access = self.prepared.and_then(|prepared| prepared.effect.access());
+        self.call
+            .name
+            .starts_with(aiex_contract::EXTERNAL_TOOL_PREFIX)
+            || access.is_some_and(|access| access.is_outside() || access.needs.contains(&Need::Git))
+    }
+
+    /// Without a scope, the checkpoint is gone.
+    fn note(&self, checkpoint: &Checkpoint, scope: Option<TakeBackScope>) {
+        let step = scope.map(|scope| WorkStep {
+            number: checkpoint.number,
+            call_id: checkpoint.call_id.clone(),
+            scope,
+        });
+        if let Some(record) = self.record {
+            record.set_step(checkpoint.number, step);
+        }
+    }
+
+    fn open(&self) -> Result<Checkpoints<'_>, Error> {
+        Checkpoints::open(self.store, today_ms())
+    }
+
+    fn label(&self) -> String {
+        headline(&self.call.name, &self.call.arguments)
+    }
+}
+
+fn may_write_tree(call: &ToolCall, planned: Option<&PlannedEffect>) -> bool {
+    let is_outside = planned
+        .and_then(PlannedEffect::access)
+        .is_some_and(|access| access.is_outside());
+    let leaves_tree = [
+        RunTests::NAME,
+        Evaluate::NAME,
+        Commit::NAME,
+        FetchPage::NAME,
+    ]
+    .contains(&&*call.name);
+    effect_of(&call.name) != Some(Effect::Read) && (is_outside || !leaves_tree)
+}
+
+fn evidence(outcome: &ToolOutcome) -> Evidence<'_> {
+    Evidence {
+        texts: &outcome.changes,
+        accesses: &outcome.accesses,
+        ..Evidence::default()
+    }
+}
+
+/// Only names go into the session; contents stay on this machine.
+fn record(outcome: &mut ToolOutcome, overwritten: &Overwritten, config: &Config) {
+    for (paths, reason, fate) in [
+        (
+            &overwritten.kept,
+            IGNORED_KEPT,
+            "ignored files, which `aiex undo` can restore",
+        ),
+        (
+            &overwritten.lost,
+            NO_COPY_KEPT,
+            "files that cannot be restored",
+        ),
+    ] {
+        if !paths.is_empty() {
+            outcome.output += &format!("\n[overwrote or deleted {fate}: {}]\n", named(paths));
+        }
+        outcome
+            .accesses
+            .extend(paths.iter().take(RECORDED_MAX).map(|path| {
+                FileAccess {
+                    operation: config
+                        .root
+                        .join(path)
+                        .symlink_metadata()
+                        .map_or("delete", |_| "write")
+                        .to_owned(),
+                    path: path.display().to_string(),
+                    decision: "allowed".to_owned(),
+                    reason: reason.to_owned(),
+                    size_bytes: 0,
+                }
+            }));
+    }
+}

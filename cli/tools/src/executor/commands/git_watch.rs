@@ -1,0 +1,106 @@
+//! Asks Git, before and after a command, what it has put into the working tree.
+
+use std::{collections::BTreeSet, path::PathBuf};
+
+use aiex_checkpoints::{GitAction, GitEvent, GitPatch, GitReport};
+
+use super::{
+    exchange::Exchange,
+    read_git::{ProjectGit, output_of},
+};
+use crate::{
+    error::Result,
+    git_events::{GitState, between},
+    sandbox::Job,
+};
+
+const STATE: &str = include_str!("git_state.sh");
+const PATCHES: &str = include_str!("git_patches.sh");
+/// Parts of stashes that are compared with the tree, the newest first.
+const APPLIED_MAX: usize = 20;
+
+pub(in crate::executor) struct GitWatch<'w> {
+    git: ProjectGit<'w>,
+    job: Job,
+    before: GitState,
+}
+
+impl<'w> ProjectGit<'w> {
+    /// `None` without a repository.
+    pub(in crate::executor) fn watch(self) -> Option<GitWatch<'w>> {
+        let job = self.personal_git().ok()?.job;
+        Some(GitWatch {
+            before: self.state(&job).ok()?,
+            git: self,
+            job,
+        })
+    }
+
+    fn state(&self, job: &Job) -> Result<GitState> {
+        let (finished, exchange) = self.run_git_script(job.clone(), STATE, Vec::new())?;
+        output_of(finished).map(|_| GitState::read(&exchange.text("state").unwrap_or_default()))
+    }
+}
+
+impl GitWatch<'_> {
+    /// `None` when Git has done nothing. Applying a stash leaves no trace, so it is looked for only on request.
+    pub(in crate::executor) fn finish(&self, may_apply_stash: bool) -> Result<Option<GitReport>> {
+        let mut events = between(&self.before, &self.git.state(&self.job)?);
+        let mut room = 0..if may_apply_stash { APPLIED_MAX } else { 0 };
+        events.retain(|event| event.action != GitAction::MaybeApplied || room.next().is_some());
+        if events
+            .iter()
+            .all(|event| event.action == GitAction::Recorded)
+        {
+            return Ok(None);
+        }
+        let pairs = events
+            .iter()
+            .flat_map(|event| [&event.patch].into_iter().chain(&event.other_side));
+        let (finished, exchange) = self.git.run_git_script(
+            self.job.clone(),
+            PATCHES,
+            pairs.flatten().cloned().collect(),
+        )?;
+        output_of(finished)?;
+        let mut patches = (0..).map(|number| patch(&exchange, number));
+        let events = events.iter().map(|event| GitEvent {
+            action: event.action,
+            patch: patches.next().unwrap_or_default(),
+            other_side: event.other_side.as_ref().and_then(|_| patches.next()),
+        });
+        let paths = |name| BTreeSet::from_iter(exchange.names(name).into_iter().map(PathBuf::from));
+        let filters = exchange.names("filters");
+        let filtered = filters
+            .as_chunks()
+            .0
+            .iter()
+            .filter(|[_, _, filter]| !["unspecified", "unset"].contains(&filter.as_str()));
+        Ok(Some(GitReport {
+            events: events.collect(),
+            opaque: filtered
+                .map(|[path, ..]| path.into())
+                .chain(paths("unmerged"))
+                .collect(),
+            dirty: paths("dirty"),
+        }))
+    }
+}
+
+fn patch(exchange: &Exchange, number: usize) -> GitPatch {
+    let prefix = exchange.text("prefix").unwrap_or_default();
+    let versions = |path: String| {
+        let blobs = ["from", "to"].map(|side| {
+            exchange.blob(&format!(
+                "{number}.{side}/{}{path}",
+                prefix.trim_end_matches('\n')
+            ))
+        });
+        (path.into(), blobs)
+    };
+    exchange
+        .names(&number.to_string())
+        .into_iter()
+        .map(versions)
+        .collect()
+}

@@ -1,0 +1,88 @@
+//! What verdicts read of a project without running it: hashes, texts and test maps.
+
+use std::{fs, path::PathBuf};
+
+use aiex_verification::{
+    inputs::{FileHashes, hash},
+    test_map::TestMap,
+};
+
+use super::super::super::Executor;
+use crate::{
+    BaseTree, Root, TEST_MAPS, WorkspacePath,
+    build_seed::names,
+    digest::parts_hash,
+    walk::{WalkFilter, walk},
+};
+
+impl Executor {
+    /// Of the files that project code sees; none in a project that is too large to know, where nothing is recorded then.
+    pub fn file_hashes(&self) -> FileHashes {
+        let project = self.workspace.project();
+        let copy = self
+            .check_copy
+            .as_ref()
+            .and_then(|it| Root::open(&it.tree(), false).ok());
+        let found = walk(project, &WorkspacePath::root(), WalkFilter::Sources)
+            .ok()
+            .filter(|it| !it.truncated)
+            .unwrap_or_default();
+        let links = found.links.iter().filter_map(|path| {
+            Some((
+                path.to_string(),
+                hash(project.read_link(path)?.as_os_str().as_encoded_bytes()),
+            ))
+        });
+        let mut read = self.read_files();
+        found
+            .files
+            .iter()
+            .filter_map(|path| {
+                Some((
+                    path.to_string(),
+                    read.hash(copy.as_ref().unwrap_or(project), path)?,
+                ))
+            })
+            .chain(links)
+            .collect()
+    }
+
+    /// The same with the ignored files that the work has changed.
+    pub(in crate::executor) fn file_hashes_with(&self, base: &BaseTree) -> FileHashes {
+        let mut files = self.file_hashes();
+        for path in base.paths().flat_map(|path| WorkspacePath::parse(path)) {
+            if !files.is_empty() && !files.contains_key(path.as_str()) {
+                files.extend(
+                    self.read_files()
+                        .hash(self.workspace.project(), &path)
+                        .map(|hash| (path.to_string(), hash)),
+                );
+            }
+        }
+        files
+    }
+
+    pub(super) fn text_or_empty(&self, path: &str) -> String {
+        WorkspacePath::parse(path)
+            .and_then(|it| self.workspace.project().read_text(&it))
+            .map(|it| it.content)
+            .unwrap_or_default()
+    }
+
+    /// The maps of all Mix projects here.
+    pub fn test_maps(&self) -> Vec<TestMap> {
+        let directory = self.config.state_dir.join(TEST_MAPS);
+        names(&directory)
+            .iter()
+            .flat_map(|it| fs::read(directory.join(it)))
+            .map(|it| TestMap::from_bytes(&it))
+            .collect()
+    }
+
+    pub(super) fn map_file(&self, project: &WorkspacePath) -> PathBuf {
+        self.config
+            .state_dir
+            .join(TEST_MAPS)
+            .join(&parts_hash(&[project.as_str()])[..32])
+    }
+}

@@ -1,0 +1,432 @@
+//! Whether a change is to blame for a failed test run: a function from the runs so far to the next run, or the ruling.
+
+mod crashes;
+#[cfg(test)]
+mod tests;
+
+use std::{collections::BTreeSet, time::Duration};
+
+use aiex_contract::TestStandings;
+
+use crate::{
+    Purpose, is_same_failure, is_source_error,
+    obstacles::Blocked,
+    project_vm::VmStatus,
+    tally::{TalliedTest, Tally, counted, files_of, labels, new_failures, unmatched},
+    telling_line,
+};
+pub use crashes::too_few_pass;
+
+/// What `mix test --warnings-as-errors` says after tests that passed; an alias may give that option.
+const ABORTED: &str = "Test suite aborted after successful execution due to warnings";
+const COMPILE_ERROR: &str = "== Compilation error in file ";
+/// In a warm VM, in a new one, without the change, and once more.
+const RUNS_OF_A_FAILURE: u128 = 4;
+
+/// What one `mix test` came to.
+#[derive(Debug, Clone)]
+pub struct SuiteRun {
+    pub status: VmStatus,
+    pub timed_out: bool,
+    pub output: String,
+    pub tally: Tally,
+}
+
+/// A run to be judged. Paths are relative to its Mix project.
+#[derive(Debug)]
+pub struct Inquiry<'i> {
+    pub purpose: Purpose,
+    pub run: &'i SuiteRun,
+    /// Those that it was given, in order.
+    pub files: &'i [String],
+    /// Trees of the base that must all have a failure for it to be old.
+    pub trees: usize,
+    /// Further trees, of which one must have it: the sides of merges.
+    pub sides: usize,
+    /// False when a part of the change may be in those trees.
+    pub is_base_whole: bool,
+    /// Files in which they differ from the present.
+    pub changed: &'i BTreeSet<String>,
+    /// Files that must pass.
+    pub required: &'i BTreeSet<String>,
+    /// What the run asked of the machine and did not get.
+    pub obstacle: Option<Blocked>,
+    /// A new VM will repeat a verdict that fails.
+    pub is_warm: bool,
+    /// Tests that have just failed in a warm VM: this was their second run.
+    pub failed_warm: &'i [String],
+    /// Of each run.
+    pub limit: Duration,
+}
+
+/// A further run, in a new VM and with the same seed.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Rerun {
+    /// A tree of the base; `None` for the present one.
+    pub tree: Option<usize>,
+    pub files: Vec<String>,
+    /// One file after the other.
+    pub in_order: bool,
+}
+
+/// Each with what it came to; `None` when its tree has none of the files.
+pub type Reruns = [(Rerun, Option<SuiteRun>)];
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Blame {
+    pub counts: bool,
+    pub tests: TestStandings,
+    pub remark: Option<String>,
+    /// A test file that does not compile in the base either; the others can run without it.
+    pub left_out: Option<String>,
+}
+
+/// Why there is no ruling.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Undecided {
+    Needs(Rerun),
+    Blocked(Blocked),
+}
+
+type Decided<T> = Result<T, Undecided>;
+
+/// Ask again with the result of each run that it needs.
+pub fn next(inquiry: &Inquiry<'_>, done: &Reruns) -> Decided<Blame> {
+    let run = inquiry.run;
+    let failures = run.tally.failures();
+    if !failures.is_empty() {
+        return inquiry.of_failures(&failures, done);
+    }
+    // the caller says how far a late run got
+    if run.timed_out || run.status == VmStatus::Ok && !run.output.contains(ABORTED) {
+        return Ok(Blame::default());
+    }
+    inquiry.of_start(done)
+}
+
+impl Inquiry<'_> {
+    fn of_failures(&self, failures: &[TalliedTest], done: &Reruns) -> Decided<Blame> {
+        let has_met = |obstacle: &Blocked, test: &TalliedTest| {
+            obstacle.is_told_by(test.message.as_deref().unwrap_or_default())
+        };
+        // tests connect to closed ports on purpose; what can be granted is settled by an answer
+        let obstacle = self.obstacle.as_ref().filter(|obstacle| {
+            obstacle.is_certain
+                || !obstacle.offers.is_empty()
+                || failures.iter().any(|test| has_met(obstacle, test))
+        });
+        let is_explained = |test: &TalliedTest| {
+            obstacle.is_some_and(|obstacle| {
+                self.trees == 0 || obstacle.is_certain && has_met(obstacle, test)
+            })
+        };
+        let (required, open): (Vec<_>, Vec<_>) = failures
+            .iter()
+            .filter(|test| !is_explained(test))
+            .cloned()
+            .partition(|test| {
+                obstacle.is_none() && self.must_pass(test.file.as_deref().unwrap_or_default())
+            });
+        if required.is_empty() {
+            self.check_time(failures)?;
+        }
+        let files = files_of(&open);
+        let new = self.not_in_base(&open, &files, false, done)?;
+        let mut blame = Blame {
+            counts: !required.is_empty(),
+            ..Blame::default()
+        };
+        blame.tests.failing_before = labels(open.iter().filter(|test| !new.contains(test)));
+        if !blame.counts && !new.is_empty() {
+            blame.remark = self.excuse(&new, done)?;
+            blame.counts = blame.remark.is_none();
+        }
+        if !blame.counts {
+            return obstacle.map_or(Ok(blame), |obstacle| {
+                Err(Undecided::Blocked(obstacle.clone()))
+            });
+        }
+        let before = Vec::from_iter(
+            done.iter()
+                .filter(|(rerun, _)| rerun.tree.is_some())
+                .filter_map(|(_, run)| run.as_ref()),
+        );
+        let earlier_tests = || before.iter().flat_map(|run| &run.tally.0);
+        let (known, added): (Vec<_>, Vec<_>) = new.iter().partition(|test| {
+            self.purpose == Purpose::Refactoring
+                || earlier_tests().any(|old| old.is_same_test(test))
+        });
+        blame.tests.newly_failing = labels(known);
+        blame.tests.must_pass = labels(&required);
+        if let (Some(run), None) = (before.first(), earlier_tests().next())
+            && !run.status.goes_on()
+        {
+            blame.tests.must_pass.extend(labels(added));
+            blame.remark = Some(format!(
+                "the tests do not run without the change, so every failure counts ({:.200})",
+                telling_line(&run.output).unwrap_or_default()
+            ));
+        } else {
+            blame.tests.new_and_failing = labels(added);
+        }
+        Ok(blame)
+    }
+
+    fn must_pass(&self, file: &str) -> bool {
+        !self.is_base_whole
+            || self.purpose.is_absolute()
+            || self.purpose != Purpose::Refactoring && self.required.contains(file)
+    }
+
+    /// The failures that are not old.
+    fn not_in_base(
+        &self,
+        failures: &[TalliedTest],
+        files: &[String],
+        in_order: bool,
+        done: &Reruns,
+    ) -> Decided<Vec<TalliedTest>> {
+        let mut old = failures.to_vec();
+        let mut new = Vec::new();
+        let run_in = |tree| {
+            self.result(
+                Rerun {
+                    tree: Some(tree),
+                    files: files.to_vec(),
+                    in_order,
+                },
+                done,
+            )
+        };
+        for tree in 0..self.trees {
+            if old.is_empty() {
+                break;
+            }
+            let before = run_in(tree)?;
+            // with conflict markers it does not compile, and the other trees decide
+            if (tree > 0 || self.sides > 0) && before.is_some_and(|run| !run.status.goes_on()) {
+                continue;
+            }
+            new.extend(self.absent_from(before, &old));
+            old.retain(|test| !new.contains(test));
+        }
+        if self.sides > 0 {
+            for side in self.trees..self.trees + self.sides {
+                if !old.is_empty() {
+                    old = self.absent_from(run_in(side)?, &old);
+                }
+            }
+            new.append(&mut old);
+        }
+        Ok(new)
+    }
+
+    fn absent_from(&self, before: Option<&SuiteRun>, failures: &[TalliedTest]) -> Vec<TalliedTest> {
+        let before = before.map(|run| run.tally.failures()).unwrap_or_default();
+        if self.purpose == Purpose::Refactoring {
+            return new_failures(&before, failures);
+        }
+        let is_changed = |test: &TalliedTest| {
+            test.file
+                .as_ref()
+                .is_some_and(|file| self.changed.contains(file))
+        };
+        unmatched(&before, failures, |old, test| {
+            old.fails_like(test)
+                || old.fails_like_renamed(test, is_changed(old) && is_changed(test))
+        })
+    }
+
+    /// Why new failures do not count: chance, or the order of the files.
+    fn excuse(&self, new: &[TalliedTest], done: &Reruns) -> Decided<Option<String>> {
+        let order = self.leading_to(new);
+        let has_failed_twice = order.len() <= 1
+            && new
+                .iter()
+                .any(|test| self.failed_warm.contains(&test.label()));
+        if self.is_warm || has_failed_twice || !self.pass_again(new, files_of(new), false, done)? {
+            return Ok(None);
+        }
+        let how = if order.len() <= 1 || self.pass_again(new, order.clone(), true, done)? {
+            "failed once and passed when run again"
+        } else if self.not_in_base(new, &order, true, done)?.is_empty() {
+            "passed alone and failed after other test files, also without the change"
+        } else {
+            return Ok(None);
+        };
+        Ok(Some(format!(
+            "{} {how} ({})",
+            counted(new.len(), "test"),
+            new[0].name
+        )))
+    }
+
+    fn pass_again(
+        &self,
+        tests: &[TalliedTest],
+        files: Vec<String>,
+        in_order: bool,
+        done: &Reruns,
+    ) -> Decided<bool> {
+        let again = self.result(
+            Rerun {
+                tree: None,
+                files,
+                in_order,
+            },
+            done,
+        )?;
+        Ok(again.is_some_and(|run| {
+            let has_passed = |test: &TalliedTest| {
+                run.tally
+                    .0
+                    .iter()
+                    .any(|other| other.has_passed() && other.label() == test.label())
+            };
+            run.status.goes_on()
+                && tests.iter().all(has_passed)
+                && new_failures(&run.tally.failures(), tests).len() == tests.len()
+        }))
+    }
+
+    /// The files in the order in which they ran, up to the last of these failures.
+    fn leading_to(&self, failures: &[TalliedTest]) -> Vec<String> {
+        let ran = &self.run.tally.0;
+        let end = ran
+            .iter()
+            .rposition(|test| failures.contains(test))
+            .map_or(0, |at| at + 1);
+        let mut unseen = BTreeSet::from_iter(self.files);
+        let files = ran[..end].iter().filter_map(|test| test.file.clone());
+        files.filter(|file| unseen.remove(file)).collect()
+    }
+
+    /// A run in which no test failed, and that failed all the same.
+    fn of_start(&self, done: &Reruns) -> Decided<Blame> {
+        let output = &self.run.output;
+        let is_in_source = is_source_error(output) || output.contains(ABORTED);
+        if let Some(obstacle) = self
+            .obstacle
+            .clone()
+            .filter(|obstacle| obstacle.is_certain && !is_in_source)
+        {
+            return Err(Undecided::Blocked(obstacle));
+        }
+        // in an umbrella, the compiler's paths are relative to an application
+        let named = output
+            .split(COMPILE_ERROR)
+            .nth(1)
+            .and_then(|rest| rest.split(" ==").next());
+        let has_run = |file: &String| {
+            self.run
+                .tally
+                .0
+                .iter()
+                .any(|test| test.file.as_ref() == Some(file))
+        };
+        let broken = named.and_then(|named| {
+            self.files
+                .iter()
+                .find(|file| std::path::Path::new(file).ends_with(named) && !has_run(file))
+        });
+        let is_own = broken.is_some_and(|file| {
+            self.purpose != Purpose::Refactoring && self.changed.contains(file)
+        });
+        let files = broken.map_or(self.files, std::slice::from_ref);
+        let must_pass = is_own || self.must_pass(broken.map_or("", String::as_str));
+        if must_pass
+            || self.is_warm && broken.is_none()
+            || !self.fails_to_start_in_base(files, done)?
+        {
+            return Ok(Blame {
+                counts: true,
+                ..Blame::default()
+            });
+        }
+        let mut blame = Blame {
+            left_out: broken.cloned(),
+            ..Blame::default()
+        };
+        if let Some(file) = broken {
+            let error = telling_line(&output[output.find(COMPILE_ERROR).unwrap_or(0)..])
+                .unwrap_or_default();
+            blame
+                .tests
+                .failing_before
+                .push(format!("{file}: does not compile ({error})"));
+        } else if output.contains(ABORTED) {
+            blame.remark = Some("the test files have warnings, also without the change".to_owned());
+        } else {
+            return Err(Undecided::Blocked(Blocked::unexplained(
+                "the tests do not start",
+                output,
+                self.obstacle.clone(),
+            )));
+        }
+        Ok(blame)
+    }
+
+    fn fails_to_start_in_base(&self, files: &[String], done: &Reruns) -> Decided<bool> {
+        let output = &self.run.output;
+        let is_alike = |before: &SuiteRun| {
+            before.output.contains(ABORTED) && output.contains(ABORTED)
+                || before.status != VmStatus::Ok && is_same_failure(&before.output, output)
+        };
+        for tree in 0..self.trees + self.sides {
+            let rerun = Rerun {
+                tree: Some(tree),
+                files: files.to_vec(),
+                in_order: false,
+            };
+            let fails = self.result(rerun, done)?.is_some_and(is_alike);
+            let is_side = tree >= self.trees;
+            if fails == is_side {
+                return Ok(fails);
+            }
+        }
+        Ok(self.sides == 0)
+    }
+
+    /// A run that did not finish proves nothing, unless it has repeated a failure by then.
+    fn result<'d>(&self, rerun: Rerun, done: &'d Reruns) -> Decided<Option<&'d SuiteRun>> {
+        let Some((_, run)) = done.iter().find(|(known, _)| *known == rerun) else {
+            return Err(Undecided::Needs(rerun));
+        };
+        let failures = self.run.tally.failures();
+        let has_repeated = |run: &SuiteRun| {
+            rerun.tree.is_none() && new_failures(&run.tally.failures(), &failures).is_empty()
+        };
+        if run
+            .as_ref()
+            .is_some_and(|run| run.timed_out && !has_repeated(run))
+        {
+            let what = failures
+                .first()
+                .map_or("mix test".to_owned(), TalliedTest::label);
+            let how = rerun.tree.map_or("a second time", |_| "without the change");
+            return Err(self.late(&format!(
+                "{what} failed, and running it {how} did not finish"
+            )));
+        }
+        Ok(run.as_ref())
+    }
+
+    /// All runs of the quickest failure must fit into the time limit.
+    fn check_time(&self, failures: &[TalliedTest]) -> Decided<()> {
+        let quickest = failures.iter().min_by_key(|test| test.time_us);
+        match quickest
+            .filter(|test| u128::from(test.time_us) * RUNS_OF_A_FAILURE > self.limit.as_micros())
+        {
+            None => Ok(()),
+            Some(test) => Err(self.late(&format!(
+                "{} failed after {} s, too slowly to compare it with the old code",
+                test.label(),
+                test.time_us / 1_000_000
+            ))),
+        }
+    }
+
+    fn late(&self, what: &str) -> Undecided {
+        Undecided::Blocked(Blocked::tests_out_of_time(what, self.limit.as_secs()))
+    }
+}

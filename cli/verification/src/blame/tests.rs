@@ -1,0 +1,159 @@
+//! Tables of runs, and the ruling that each leads to.
+
+use super::*;
+use serde_json::json;
+
+/// Words such as `a:ok`, `a:red` or `a:crash` for the one test of a file; or how the whole run ended.
+fn run(words: &str) -> SuiteRun {
+    let lines = words.split(' ').filter_map(|word| word.split_once(':')).map(|(file, how)| {
+        let message = if how == "crash" { "** (File.Error) no".to_owned() } else { format!("code: {how}") };
+        let state = if how == "ok" { "passed" } else { "failed" };
+        let time_us = if how == "slow" { 26 } else { 25 };
+        json!({"event": "test", "name": "test it", "file": file, "state": state, "message": message, "time_us": time_us}).to_string()
+    });
+    let (status, output) = match words {
+        "broken" => (
+            VmStatus::Failed,
+            format!("{COMPILE_ERROR}a ==\n** (CompileError) no"),
+        ),
+        "dead" | "late" => (VmStatus::Ended, "** (Mix) no".to_owned()),
+        // failures count whatever the VM says
+        _ => (VmStatus::Ok, String::new()),
+    };
+    SuiteRun {
+        status,
+        timed_out: words == "late",
+        output,
+        tally: Tally::read(&Vec::from_iter(lines).join("\n")),
+    }
+}
+
+/// `runs` are the first run, and then exactly those that are asked for, each as `TREE=RUN`.
+fn ruling(setting: &str, runs: &str) -> String {
+    let mut runs = runs.split(", ");
+    let files_if = |word| {
+        BTreeSet::from_iter(
+            ["a", "old"]
+                .into_iter()
+                .filter(|_| setting == word)
+                .map(str::to_owned),
+        )
+    };
+    let inquiry = Inquiry {
+        purpose: if setting == "all" {
+            Purpose::WholeSuite
+        } else {
+            Purpose::LastCheck
+        },
+        run: &run(runs.next().unwrap()),
+        files: &["b".to_owned(), "a".to_owned()],
+        trees: if setting == "switched" { 2 } else { 1 },
+        sides: if setting == "merged" { 2 } else { 0 },
+        is_base_whole: setting != "no base",
+        changed: &files_if("changed"),
+        required: &files_if("named"),
+        obstacle: (setting == "no database").then(|| Blocked::new("", "")),
+        is_warm: setting == "warm",
+        failed_warm: &[],
+        limit: Duration::from_micros(100),
+    };
+    let mut done = Vec::new();
+    for (tree, words) in runs.map(|given| given.split_once('=').unwrap()) {
+        match next(&inquiry, &done) {
+            Err(Undecided::Needs(rerun)) if rerun.tree == tree.parse().ok() => {
+                done.push((rerun, (words != "absent").then(|| run(words))));
+            }
+            other => return format!("{other:?} in place of a run in {tree}"),
+        }
+    }
+    match next(&inquiry, &done) {
+        Ok(Blame { counts, tests, .. }) => {
+            let kinds = [
+                (" newly", tests.newly_failing),
+                (" added", tests.new_and_failing),
+                (" required", tests.must_pass),
+                (" old", tests.failing_before),
+            ];
+            let kinds = kinds
+                .iter()
+                .filter(|(_, tests)| !tests.is_empty())
+                .map(|(kind, _)| *kind);
+            [if counts { "fails" } else { "holds" }]
+                .into_iter()
+                .chain(kinds)
+                .collect()
+        }
+        Err(Undecided::Blocked(_)) => "unchecked".to_owned(),
+        Err(needs) => format!("{needs:?}"),
+    }
+}
+
+#[test]
+fn a_failure_counts_unless_the_base_has_it() {
+    for (setting, runs, expected) in [
+        ("", "a:ok", "holds"),
+        ("", "a:red, 0=a:red", "holds old"),
+        ("", "a:red, 0=a:ok, now=a:red", "fails newly"),
+        ("", "a:red, 0=a:crash, now=a:red", "fails newly"),
+        ("", "a:red, 0=absent, now=a:red", "fails added"),
+        ("", "a:red, 0=dead, now=a:red", "fails required"),
+        ("warm", "a:red, 0=a:ok", "fails newly"),
+        ("no base", "a:red", "fails required"),
+        ("named", "a:red", "fails required"),
+        ("all", "a:red", "fails required"),
+        ("changed", "a:red, 0=old:red", "holds old"),
+        ("", "a:red, 0=old:red, now=a:red", "fails added"),
+        (
+            "switched",
+            "a:red, 0=a:red, 1=a:ok, now=a:red",
+            "fails newly",
+        ),
+        ("merged", "a:red, 0=a:red, 1=a:ok, 2=a:red", "holds old"),
+        (
+            "merged",
+            "a:red, 0=a:red, 1=a:ok, 2=a:ok, now=a:red",
+            "fails newly",
+        ),
+        ("merged", "a:red, 0=a:ok, now=a:red", "fails newly"),
+        ("merged", "a:red, 0=dead, 1=a:red", "holds old"),
+    ] {
+        assert_eq!(ruling(setting, runs), expected, "{setting}: {runs}");
+    }
+}
+
+#[test]
+fn chance_order_and_the_machine_are_not_the_change() {
+    for (setting, runs, expected) in [
+        ("", "a:red, 0=a:ok, now=a:ok", "holds"),
+        (
+            "",
+            "b:ok a:red, 0=a:ok, now=a:ok, now=b:ok a:red, 0=b:ok a:red",
+            "holds",
+        ),
+        (
+            "",
+            "b:ok a:red, 0=a:ok, now=a:ok, now=b:ok a:red, 0=b:ok a:ok",
+            "fails newly",
+        ),
+        ("", "a:red, 0=late", "unchecked"),
+        ("", "a:red, 0=a:ok, now=late", "unchecked"),
+        ("", "a:slow", "unchecked"),
+        ("no database", "a:red, 0=a:red", "unchecked"),
+        ("", "dead, 0=dead", "unchecked"),
+        ("", "dead, 0=a:ok", "fails"),
+        ("", "broken, 0=broken", "holds old"),
+        ("changed", "broken", "fails"),
+        ("merged", "broken, 0=broken, 1=a:ok, 2=absent", "fails"),
+    ] {
+        assert_eq!(ruling(setting, runs), expected, "{setting}: {runs}");
+    }
+}
+
+#[test]
+fn files_that_passed_earlier_count_against_crashes() {
+    let ran = run("a:crash b:crash c:ok").tally;
+    assert_eq!(
+        [0, 1].map(|others| too_few_pass(&ran, others, None).is_some()),
+        [true, false]
+    );
+}

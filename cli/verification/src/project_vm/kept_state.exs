@@ -1,0 +1,66 @@
+# Finds the stores that a test file has left changed, in which later files may find its values.
+defmodule Aiex.KeptState do
+  @moduledoc false
+
+  @runtime [:kernel, :stdlib, :elixir, :logger, :mix, :hex, :ex_unit]
+  # A larger table is known by its size.
+  @hashed_words_max 20_000
+  @answer_ms 100
+
+  # `own` has the project's modules as keys.
+  def now(own) do
+    servers =
+      for pid <- Process.list(),
+          {:dictionary, dictionary} <- [Process.info(pid, :dictionary)],
+          {_, {module, name, _}} <- [List.keyfind(dictionary, :"$initial_call", 0)],
+          is_map_key(own, module) or module == Map,
+          store <- if(name == :init, do: [module, Agent], else: [Agent]),
+          do: {{store, pid}, :erlang.phash2({dictionary, state(pid)})}
+
+    terms =
+      for {key, value} <- :persistent_term.get(),
+          not Aiex.VmState.of_runtime?(key),
+          do: {{:persistent_term, key}, value}
+
+    settings =
+      for [app, key, value] <- :ets.match(:ac_tab, {{:env, :"$1", :"$2"}, :"$3"}),
+          app not in @runtime,
+          do: {{Application, {app, key}}, value}
+
+    Map.new(servers ++ terms ++ settings ++ Enum.flat_map(:ets.all(), &table/1))
+  end
+
+  def changed(before, now) do
+    for {{store, _} = key, value} <- now,
+        Map.fetch(before, key) !== {:ok, value},
+        uniq: true,
+        do: store
+  end
+
+  # Only a server that waits is asked; any other process would get a stray message.
+  defp state(pid) do
+    case Process.info(pid, :current_function) do
+      {_, {module, _, _}} when module in [:gen_server, :gen_statem] ->
+        :sys.get_state(pid, @answer_ms)
+
+      _busy ->
+        Process.info(pid, :reductions)
+    end
+  catch
+    :exit, _ -> make_ref()
+  end
+
+  defp table(id) do
+    with [_ | _] = info <- :ets.info(id),
+         true <- info[:size] > 0 and info[:name] not in [:ac_tab, Aiex.TestBatches],
+         false <- :application.get_application(info[:owner]) in Enum.map(@runtime, &{:ok, &1}) do
+      small? = info[:memory] <= @hashed_words_max and info[:protection] != :private
+      [{{:ets, id}, {info[:size], info[:memory], small? && :erlang.phash2(:ets.tab2list(id))}}]
+    else
+      _ -> []
+    end
+  rescue
+    # its owner has just ended
+    ArgumentError -> []
+  end
+end
