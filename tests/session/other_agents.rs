@@ -155,7 +155,7 @@ fn granted_hooks_block_a_call_and_amend_an_edit() -> Result<()> {
         &[
             ("denied", "not that one"),
             ("ok", "a hook changed a.md"),
-            ("ok", "skipped"),
+            ("ok", "tests passed"),
         ],
     )?;
     ensure!(world.read("a.md")? == "text\nsigned\n");

@@ -226,7 +226,7 @@ fn commands_get_the_programs_of_the_shell_and_of_the_build_but_no_keys() -> Resu
 
 #[test]
 fn project_checks_run_after_a_command_that_changed_no_elixir() -> Result<()> {
-    let world = doing([shell("echo debugger >app.js")])?;
+    let world = doing([shell("echo debugger >app.js"), Step::text("Done.")])?;
     world
         .run(&["create", "grant", "check", "! grep debugger app.js"])?
         .expect(0)?;
@@ -263,6 +263,7 @@ fn git_in_the_sandbox_runs_nothing_of_an_inner_repository_and_keeps_the_settings
             ("failed", "`outside`"),
             ("ok", "its filter.m.clean; it was renamed"),
             ("ok", ""),
+            ("ok", "tests passed"),
         ],
     )?;
     // as if a test had made it

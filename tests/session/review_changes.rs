@@ -103,11 +103,11 @@ fn a_turn_and_a_session_have_only_the_models_changes() -> Result<()> {
 }
 
 #[test]
-fn a_review_of_binary_files_says_that_no_tests_ran() -> Result<()> {
+fn a_review_of_binary_files_runs_the_tests() -> Result<()> {
     let world = tested_shop(Script::of_steps([]))?;
     world.write("logo.png", [0, 255])?;
     let ran = world.run(&["review", "changes", "--no-model"])?;
-    check_has(&ran.stdout, &["logo.png", "no tests were run"])
+    check_has(&ran.stdout, &["logo.png", "tests ✓"])
 }
 
 #[test]

@@ -360,7 +360,12 @@ impl Progress {
                 cause: "the turn's last check was denied or could not run".to_owned(),
                 remedy: "run mix test yourself".to_owned(),
             }),
-            _ if self.awaits_check => Verdict::POSTPONED.outcome(),
+            // the offline engine only answers, and has no last check
+            _ if self.awaits_check
+                && (self.replies.route != "offline" || self.report.tool_calls > 0) =>
+            {
+                Verdict::POSTPONED.outcome()
+            }
             outcome @ (VerdictOutcome::Passed | VerdictOutcome::NothingToCheck) => outcome,
         }
     }

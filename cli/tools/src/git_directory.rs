@@ -57,6 +57,39 @@ mod tests {
     use super::*;
 
     #[test]
+    fn only_a_worktree_that_the_repository_lists_has_a_main_checkout() {
+        let place = tempfile::tempdir().unwrap();
+        let top = place.path().canonicalize().unwrap();
+        for (own, is_listed) in [
+            ("main/.git/worktrees/second", true),
+            ("forged/worktrees/second", false),
+        ] {
+            let own = top.join(own);
+            fs::create_dir_all(&own).unwrap();
+            fs::create_dir_all(top.join("second/app")).unwrap();
+            fs::write(
+                top.join("second/.git"),
+                format!("gitdir: {}", own.display()),
+            )
+            .unwrap();
+            fs::write(
+                own.join("gitdir"),
+                top.join("second/.git").display().to_string(),
+            )
+            .unwrap();
+            fs::write(
+                own.join("commondir"),
+                top.join("main/.git").display().to_string(),
+            )
+            .unwrap();
+            assert_eq!(
+                main_checkout(&top.join("second/app")),
+                is_listed.then(|| top.join("main/app"))
+            );
+        }
+    }
+
+    #[test]
     fn follows_a_worktree_and_no_forged_file() {
         let place = tempfile::tempdir().unwrap();
         let home = place.path().canonicalize().unwrap();

@@ -77,7 +77,11 @@ impl<F: Frontend> Driver<F> {
         self.progress.awaits_check = options.has_unchecked_work;
         if options.has_unchecked_work {
             // a frontend that is gone fails the next notice, too
-            self.frontend.show(Notice::Remark("earlier changes of this session have not passed a check, so this turn ends with one")).ok();
+            self.frontend
+                .show(Notice::Remark(
+                    "earlier changes of this session have not passed a check",
+                ))
+                .ok();
         }
     }
 

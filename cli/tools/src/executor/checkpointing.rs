@@ -7,7 +7,7 @@ use aiex_contract::{DURING_COMMAND, FileAccess, IGNORED_KEPT, NO_COPY_KEPT, Need
 use aiex_tool_calls::{Commit, Effect, Evaluate, FetchPage, RunTests, effect_of, headline};
 
 use super::{Executor, PreparedCall, session_record::SessionRecord};
-use crate::{ToolCall, ToolOutcome, clock::today_ms};
+use crate::{ToolCall, ToolOutcome, Verdict, VerdictOutcome, clock::today_ms};
 
 /// Access records of one command for kept files, and for lost ones.
 const RECORDED_MAX: usize = 100;
@@ -92,7 +92,10 @@ impl Executor {
             if outcome.verdict.as_ref().is_some_and(|verdict| verdict.warm) {
                 record.set_unchecked(true);
             }
-            if has_changed || was_interrupted {
+            // a refactoring that breaks nothing leaves the work as checked as it was
+            let is_proven =
+                !was_unchecked && outcome.verdict.as_ref().is_some_and(has_passed_whole);
+            if has_changed && !is_proven || was_interrupted {
                 self.ask_for_last_check(&mut outcome);
             } else if !was_unchecked {
                 record.set_unchecked(false);
@@ -233,6 +236,10 @@ fn may_write_tree(call: &ToolCall, planned: Option<&PlannedEffect>) -> bool {
     ]
     .contains(&&*call.name);
     effect_of(&call.name) != Some(Effect::Read) && (is_outside || !leaves_tree)
+}
+
+fn has_passed_whole(verdict: &Verdict) -> bool {
+    !verdict.warm && verdict.outcome() == VerdictOutcome::Passed
 }
 
 fn evidence(outcome: &ToolOutcome) -> Evidence<'_> {

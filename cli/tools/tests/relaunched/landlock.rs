@@ -61,7 +61,7 @@ fn nothing_outside_is_reached() {
 }
 
 fn mix_works() {
-    let project = project();
+    let project = project().in_session();
     // Mix runs Git for each dependency that comes from there
     let test = "defmodule GitTest do\n  use ExUnit.Case\n  @tag :tmp_dir\n  test \"it\", it, do: {_, 0} = System.cmd(\"git\", [\"init\", it.tmp_dir])\nend\n";
     project.put("test/git_test.exs", test);

@@ -166,7 +166,7 @@ fn every_project_with_a_changed_file_is_verified() {
 
 #[test]
 fn a_new_call_of_nothing_fails_and_old_ones_do_not_count() {
-    let project = Project::new();
+    let project = Project::new().in_session();
     let old = "defmodule Old do\n  def run, do: Missing.call(1)\n\n  def more, do: 1\nend\n";
     project.put("lib/old.ex", old);
     // the old warning moves by a line, first unknown, then known from the last time
