@@ -12,7 +12,7 @@ use crate::theme::Theme;
 use aiex_contract::{ErrorCode, Verdict, VerdictOutcome};
 use aiex_executor::tool_host::ToolHost;
 use aiex_tool_calls::Verify;
-use aiex_tools::{Purpose, Requested};
+use aiex_tools::{Requested, VerdictPurpose};
 use serde::Serialize;
 use std::time::{Duration, Instant};
 
@@ -136,9 +136,9 @@ async fn once(
     }
     if args.all || !report.files.is_empty() {
         let purpose = if args.all {
-            Purpose::WholeSuite
+            VerdictPurpose::WholeSuite
         } else {
-            Purpose::Request
+            VerdictPurpose::Request
         };
         let answered = host.verify(Requested {
             paths: projects,

@@ -45,7 +45,7 @@ pub use aiex_contract::{
     ToolOutcome, ToolStatus, UNCHANGED, Verdict, VerdictOutcome, VerdictStep,
 };
 pub use aiex_verification::{
-    FileChange, Grant, Purpose, SyntaxCheck, SyntaxProblem, migrations::Rehearsal,
+    FileChange, Grant, SyntaxCheck, SyntaxProblem, VerdictPurpose, migrations::Rehearsal,
     output_sanitizing::OUTPUT_BYTES_MAX, suite_projects,
 };
 pub use background_commands::BackgroundCommands;

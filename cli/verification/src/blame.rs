@@ -9,7 +9,7 @@ use std::{collections::BTreeSet, time::Duration};
 use aiex_contract::TestStandings;
 
 use crate::{
-    Purpose, is_same_failure, is_source_error,
+    VerdictPurpose, is_same_failure, is_source_error,
     obstacles::Blocked,
     project_vm::VmStatus,
     tally::{TalliedTest, Tally, counted, files_of, labels, new_failures, unmatched},
@@ -35,7 +35,7 @@ pub struct SuiteRun {
 /// A run to be judged. Paths are relative to its Mix project.
 #[derive(Debug)]
 pub struct Inquiry<'i> {
-    pub purpose: Purpose,
+    pub purpose: VerdictPurpose,
     pub run: &'i SuiteRun,
     /// Those that it was given, in order.
     pub files: &'i [String],
@@ -153,7 +153,7 @@ impl Inquiry<'_> {
         );
         let earlier_tests = || before.iter().flat_map(|run| &run.tally.0);
         let (known, added): (Vec<_>, Vec<_>) = new.iter().partition(|test| {
-            self.purpose == Purpose::Refactoring
+            self.purpose == VerdictPurpose::Refactoring
                 || earlier_tests().any(|old| old.is_same_test(test))
         });
         blame.tests.newly_failing = labels(known);
@@ -175,7 +175,7 @@ impl Inquiry<'_> {
     fn must_pass(&self, file: &str) -> bool {
         !self.is_base_whole
             || self.purpose.is_absolute()
-            || self.purpose != Purpose::Refactoring && self.required.contains(file)
+            || self.purpose != VerdictPurpose::Refactoring && self.required.contains(file)
     }
 
     /// The failures that are not old.
@@ -223,7 +223,7 @@ impl Inquiry<'_> {
 
     fn absent_from(&self, before: Option<&SuiteRun>, failures: &[TalliedTest]) -> Vec<TalliedTest> {
         let before = before.map(|run| run.tally.failures()).unwrap_or_default();
-        if self.purpose == Purpose::Refactoring {
+        if self.purpose == VerdictPurpose::Refactoring {
             return new_failures(&before, failures);
         }
         let is_changed = |test: &TalliedTest| {
@@ -330,7 +330,7 @@ impl Inquiry<'_> {
                 .find(|file| std::path::Path::new(file).ends_with(named) && !has_run(file))
         });
         let is_own = broken.is_some_and(|file| {
-            self.purpose != Purpose::Refactoring && self.changed.contains(file)
+            self.purpose != VerdictPurpose::Refactoring && self.changed.contains(file)
         });
         let files = broken.map_or(self.files, std::slice::from_ref);
         let must_pass = is_own || self.must_pass(broken.map_or("", String::as_str));

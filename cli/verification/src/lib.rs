@@ -22,7 +22,7 @@ pub mod test_map;
 pub mod warnings;
 
 pub use grant::{Grant, is_loopback};
-pub use purpose::Purpose;
+pub use purpose::VerdictPurpose;
 pub use steps::*;
 pub use syntax_check_trait::{SyntaxCheck, SyntaxProblem};
 

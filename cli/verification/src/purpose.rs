@@ -1,7 +1,7 @@
 //! Who asks for a verdict, and what follows from that.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Purpose {
+pub enum VerdictPurpose {
     /// Of an edit in a turn; the last check follows, so tests may be left for it.
     Edit,
     LastCheck,
@@ -15,7 +15,7 @@ pub enum Purpose {
     Delivery,
 }
 
-impl Purpose {
+impl VerdictPurpose {
     /// Nothing comes after these that would confirm them.
     pub const fn needs_new_vm(self) -> bool {
         match self {

@@ -14,7 +14,7 @@ use aiex_executor::compiler_facts::recorded_tests;
 use aiex_executor::tool_host::ToolHost;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::Verify;
-use aiex_tools::{BaseTree, BuildFacts, FileChange, Purpose, Requested};
+use aiex_tools::{BaseTree, BuildFacts, FileChange, Requested, VerdictPurpose};
 use similar::{ChangeTag, TextDiff};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -121,7 +121,7 @@ pub(crate) fn verdict(
         let mut host = starting.ready().await?;
         let answered = host.verify(Requested {
             in_copy: true,
-            ..Requested::new(Purpose::Request, base)
+            ..Requested::new(VerdictPurpose::Request, base)
         })?;
         let verdict = invocation
             .interrupt

@@ -2,7 +2,7 @@
 
 use crate::project::{Project, steps};
 use aiex_contract::StepStatus;
-use aiex_tools::{BaseTree, FileChange, Policy, Purpose, Requested, Verdict};
+use aiex_tools::{BaseTree, FileChange, Policy, Requested, Verdict, VerdictPurpose};
 use serde_json::json;
 
 const SHOP: &str = r#"defmodule Shop do
@@ -116,7 +116,7 @@ fn change(project: &Project, path: &str, old: &str, new: &str) -> (Verdict, Stri
     }]);
     let verdict = project
         .executor
-        .verify_changes(&Requested::new(Purpose::Request, base))
+        .verify_changes(&Requested::new(VerdictPurpose::Request, base))
         .unwrap();
     let runs = project.text("runs");
     let mut ran = Vec::from_iter(runs.trim_end_matches('.').split_whitespace());

@@ -41,9 +41,9 @@ fn ruling(setting: &str, runs: &str) -> String {
     };
     let inquiry = Inquiry {
         purpose: if setting == "all" {
-            Purpose::WholeSuite
+            VerdictPurpose::WholeSuite
         } else {
-            Purpose::LastCheck
+            VerdictPurpose::LastCheck
         },
         run: &run(runs.next().unwrap()),
         files: &["b".to_owned(), "a".to_owned()],

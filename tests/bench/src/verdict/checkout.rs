@@ -2,7 +2,8 @@
 
 use crate::Bench;
 use aiex_tools::{
-    BaseTree, Config, Executor, Grant, Policy, Purpose, Requested, SourceTexts, ToolCall, Verdict,
+    BaseTree, Config, Executor, Grant, Policy, Requested, SourceTexts, ToolCall, Verdict,
+    VerdictPurpose,
 };
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -74,13 +75,13 @@ impl Checkout {
     pub(super) fn record(&self) -> Result<()> {
         let all = Requested {
             paths: vec![".".into()],
-            ..Requested::new(Purpose::WholeSuite, BaseTree::default())
+            ..Requested::new(VerdictPurpose::WholeSuite, BaseTree::default())
         };
         let mut verdict = self.executor()?.verify_changes(&all)?;
         if verdict.has_failed() {
             // a flaky file gets a second chance
             verdict = self.executor()?.verify_changes(&Requested {
-                purpose: Purpose::Request,
+                purpose: VerdictPurpose::Request,
                 ..all
             })?;
         }

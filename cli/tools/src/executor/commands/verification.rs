@@ -27,8 +27,8 @@ use aiex_verification::{STEPS, inputs::tree_hash, is_elixir, obstacles::Blocked,
 
 use super::super::Executor;
 use crate::{
-    BaseTree, FileChange, Obstacle, Purpose, StepStatus, ToolStatus, Verdict, VerdictOutcome,
-    VerdictStep,
+    BaseTree, FileChange, Obstacle, StepStatus, ToolStatus, Verdict, VerdictOutcome,
+    VerdictPurpose, VerdictStep,
     access_log::AccessLog,
     error::{Error, Result},
     path::WorkspacePath,
@@ -46,7 +46,7 @@ type Taken = std::result::Result<VerdictStep, Blocked>;
 /// All that a verdict depends on, beside the working tree.
 #[derive(Debug, Clone)]
 pub struct Requested {
-    pub purpose: Purpose,
+    pub purpose: VerdictPurpose,
     pub base: BaseTree,
     /// Verified even if they are as in the base. A directory stands for its Mix project.
     pub paths: Vec<String>,
@@ -57,7 +57,7 @@ pub struct Requested {
 }
 
 impl Requested {
-    pub const fn new(purpose: Purpose, base: BaseTree) -> Self {
+    pub const fn new(purpose: VerdictPurpose, base: BaseTree) -> Self {
         Self {
             purpose,
             base,
@@ -113,9 +113,9 @@ impl Executor {
             return Err(Verify::unusable(format!("give at most {PLAN_FILES_MAX} `paths`")).into());
         }
         let purpose = if wanted.confirm {
-            Purpose::LastCheck
+            VerdictPurpose::LastCheck
         } else {
-            Purpose::Request
+            VerdictPurpose::Request
         };
         let mut requested = Requested::new(purpose, self.base());
         for text in wanted
@@ -161,7 +161,7 @@ impl Executor {
         let of_edit = BaseTree::before(changes);
         let is_free_request = self.memory().is_free_request;
         let mut requested = if terms.put_back {
-            Requested::new(Purpose::Refactoring, of_edit)
+            Requested::new(VerdictPurpose::Refactoring, of_edit)
         } else {
             let mut base = self.base();
             if base.without_work.is_empty() {
@@ -169,9 +169,9 @@ impl Executor {
             }
             Requested::new(
                 if is_free_request {
-                    Purpose::Edit
+                    VerdictPurpose::Edit
                 } else {
-                    Purpose::Request
+                    VerdictPurpose::Request
                 },
                 base,
             )
@@ -203,7 +203,7 @@ impl Executor {
         let mut verdict = executor.verify_in_place(
             &Requested {
                 paths: projects,
-                ..Requested::new(Purpose::Delivery, base)
+                ..Requested::new(VerdictPurpose::Delivery, base)
             },
             trail,
         );
@@ -246,7 +246,7 @@ impl Executor {
     fn verify_in_place(&self, requested: &Requested, trail: &mut AccessLog) -> Verdict {
         let paths = requested.all_paths();
         let mut verdict = Verdict::default();
-        if paths.is_empty() && requested.purpose != Purpose::Delivery {
+        if paths.is_empty() && requested.purpose != VerdictPurpose::Delivery {
             skip_rest(&mut verdict.steps, "nothing has changed");
             return verdict;
         }
@@ -264,7 +264,7 @@ impl Executor {
             skip_rest(&mut verdict.steps, "no Elixir source was changed");
         }
         // it must not fail by what was wrong before it, so it says nothing of the session's other work
-        if requested.purpose == Purpose::Refactoring {
+        if requested.purpose == VerdictPurpose::Refactoring {
             return verdict;
         }
         let holds = |verdict: &Verdict| {

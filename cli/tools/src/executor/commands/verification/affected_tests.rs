@@ -4,7 +4,7 @@ use aiex_contract::StepStatus;
 use std::{collections::BTreeSet, time::Duration};
 
 use aiex_verification::{
-    Purpose, module_names,
+    VerdictPurpose, module_names,
     obstacles::{Blocked, explain, withheld_variables},
     project_vm::{Verb, VmStatus},
     selection::{TestSelection, changed_functions, select},
@@ -142,7 +142,7 @@ impl Verifier<'_> {
             let blame = self.blame(&round, &run, obstacle, trail)?;
             summary.take_in(&blame, &run.tally);
             // a failure in a warm VM is tried again, and that of a refactoring is put back
-            if !(self.purpose() == Purpose::Refactoring || self.is_warm() && blame.counts) {
+            if !(self.purpose() == VerdictPurpose::Refactoring || self.is_warm() && blame.counts) {
                 let repaired = self.tools.note_run(project, &run.tally, &summary.tests);
                 summary.tests.repaired.extend(repaired);
             }
@@ -290,14 +290,14 @@ impl Verifier<'_> {
             });
             let is_due = self.purpose().is_absolute()
                 || has_failed
-                || self.purpose() != Purpose::Refactoring
+                || self.purpose() != VerdictPurpose::Refactoring
                     && (is_named || red.get(file).is_some_and(|it| it.counts));
             due.extend(is_due.then_some(file.as_str()));
             if is_due || red.contains_key(file) {
                 outdated.entry(file).or_default();
             }
         }
-        let may_defer = self.purpose() == Purpose::Edit;
+        let may_defer = self.purpose() == VerdictPurpose::Edit;
         select(&outdated, &self.changes, &due, may_defer, |it| {
             self.tools.text_or_empty(it)
         })

@@ -9,7 +9,7 @@ use super::{
 use crate::{access_log::AccessLog, path::WorkspacePath};
 use aiex_checkpoints::Overlay;
 use aiex_verification::{
-    Purpose, is_same_failure,
+    VerdictPurpose, is_same_failure,
     obstacles::Blocked,
     telling_line,
     warnings::{self, CompilerWarning, new_since},
@@ -58,7 +58,7 @@ impl Verifier<'_> {
         };
         // who edits by hand or by a model mends the file next; only a plan must not fall with old errors
         if self.changes.iter().any(|it| text.contains(&it.path))
-            && self.purpose() != Purpose::Refactoring
+            && self.purpose() != VerdictPurpose::Refactoring
             && otherwise.is_none()
         {
             return Stopped::Failed(text);

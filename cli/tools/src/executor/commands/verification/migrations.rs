@@ -19,7 +19,7 @@ use super::{
     verifier::Verifier,
 };
 use crate::{
-    BaseTree, FileChange, Purpose, VerdictStep, access_log::AccessLog, clock::Stopwatch,
+    BaseTree, FileChange, VerdictPurpose, VerdictStep, access_log::AccessLog, clock::Stopwatch,
     lock::Lock, path::WorkspacePath,
 };
 
@@ -68,13 +68,13 @@ impl MigrationRunner<'_> {
                 .filter(|path| is_migration(path)),
         );
         // those of earlier edits wait for a verdict that can end the turn
-        let can_wait = verifier.purpose() == Purpose::Edit && verifier.is_warm();
+        let can_wait = verifier.purpose() == VerdictPurpose::Edit && verifier.is_warm();
         let has_changed = !can_wait
             && verifier
                 .changes
                 .iter()
                 .any(|change| is_migration(&change.path));
-        if verifier.purpose() == Purpose::Refactoring || named.is_empty() && !has_changed {
+        if verifier.purpose() == VerdictPurpose::Refactoring || named.is_empty() && !has_changed {
             return None;
         }
         let base = self.since_release(&verifier.changes);

@@ -14,7 +14,7 @@ use aiex_verification::{
 
 use super::{super::super::Executor, MixFormatter, Requested, migrations::MigrationRunner};
 use crate::{
-    FileChange, Obstacle, Purpose, StepStatus, Verdict, VerdictStep, WorkspacePath,
+    FileChange, Obstacle, StepStatus, Verdict, VerdictPurpose, VerdictStep, WorkspacePath,
     access_log::AccessLog, clock::Stopwatch, digest::parts_hash, lock::Lock,
 };
 
@@ -133,7 +133,7 @@ impl<'v> Verifier<'v> {
         let _build = Lock::wait_unless(&tools.build_lock("test"), &tools.cancellation)?;
         let (mut compiled, builds) = self.compile_step(builds, trail)?;
         // a refactoring's claim was checked against the files that do compile
-        if compiled.status == StepStatus::Skipped && self.purpose() != Purpose::Refactoring {
+        if compiled.status == StepStatus::Skipped && self.purpose() != VerdictPurpose::Refactoring {
             let remedy =
                 "make `MIX_ENV=test mix compile` pass, then run: aiex verify changes".to_owned();
             compiled.obstacle = Some(Obstacle {
@@ -156,7 +156,7 @@ impl<'v> Verifier<'v> {
         Ok(())
     }
 
-    pub(super) const fn purpose(&self) -> Purpose {
+    pub(super) const fn purpose(&self) -> VerdictPurpose {
         self.requested.purpose
     }
 
