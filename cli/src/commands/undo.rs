@@ -238,7 +238,7 @@ impl Undoing<'_> {
         if !conflicts.is_empty() {
             return self.failed(
                 &format!("the files were not restored: {} changed since turn {turn}, and the changes cannot be merged", conflicts.join(", ")),
-                &format!("to revert this and all later turns, except in the conflicting files: aiex rewind session --turn {turn} --only code"),
+                &self.conflict_hint(work, turn)?,
             );
         }
         for remark in view.remarks(Theme::default()).lines() {
@@ -271,6 +271,28 @@ impl Undoing<'_> {
             self.finish(turn, planned, &texts)?;
         }
         Ok(exit)
+    }
+
+    /// A killed command of the turn itself may have written over its earlier edits.
+    fn conflict_hint(&self, work: &SessionWork, turn: u32) -> Result<String, Error> {
+        let wider = with_store(self.invocation, |store| {
+            Ok(store.plan_undo(work, turn, TakeBackScope::AlsoUnknown)?)
+        })?;
+        Ok(
+            if wider
+                .left
+                .iter()
+                .any(|left| left.reason == Reason::ChangedSince)
+            {
+                format!(
+                    "to revert this and all later turns, except in the conflicting files: aiex rewind session --turn {turn} --only code"
+                )
+            } else {
+                format!(
+                    "they changed while a command of that turn ran; if that was not you: aiex undo --turn {turn} --also-unknown"
+                )
+            },
+        )
     }
 
     fn order(&self, turn: u32) -> Order {
