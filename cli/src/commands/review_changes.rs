@@ -148,13 +148,19 @@ fn of_session(
     }
     let changes = texts_of(&events, only);
     let work = aiex_checkpoints::SessionWork::of(events.iter().map(|(_, event)| event));
-    let base =
-        super::checkpoints::with_store(invocation, |store| Ok(store.base_of_turns(&work, only)?));
+    let stored = || {
+        super::checkpoints::with_store(invocation, |store| Ok(store.base_of_turns(&work, only)?))
+            .ok()
+    };
     // a home directory and a very large project have no checkpoints
-    let base = base.unwrap_or_else(|_| BaseTree {
-        is_whole: false,
-        ..BaseTree::before(&changes)
-    });
+    let is_project = !workplace.project.is_home(&invocation.environment);
+    let base = is_project
+        .then(stored)
+        .flatten()
+        .unwrap_or_else(|| BaseTree {
+            is_whole: false,
+            ..BaseTree::before(&changes)
+        });
     let own = base
         .without_work
         .first()

@@ -56,19 +56,7 @@ impl Executor {
         let was_unchecked = record.as_ref().is_some_and(SessionRecord::is_unchecked);
         let was_interrupted = was_unchecked && self.has_started(call);
         record.iter().for_each(|record| record.set_unchecked(true));
-        let run = || {
-            let outcome = run();
-            if outcome
-                .changes
-                .iter()
-                .any(|change| change.path.ends_with(".gitignore"))
-            {
-                record
-                    .iter()
-                    .for_each(SessionRecord::note_changed_ignore_rules);
-            }
-            outcome
-        };
+
         let step = self.checkpoints.as_ref().map(|store| CheckpointedCall {
             tools: self,
             store,

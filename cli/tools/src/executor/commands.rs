@@ -162,6 +162,7 @@ impl Executor {
         let mut effects = before.compare(self.workspace.project());
 
         effects.attribute(writers.as_ref());
+        self.note_ignore_rules(&effects.changes);
 
         for change in effects.own_changes() {
             self.note_command_change(change);

@@ -34,6 +34,7 @@ impl Executor {
             return Ok(OutcomeBuilder::ok(format!("{UNCHANGED}\n"), trail));
         }
 
+        self.note_ignore_rules(&changes);
         let verdict = (!terms.unverified).then(|| self.verify_edit(&changes, terms, &mut trail));
         let reason = match &verdict {
             _ if self.cancellation.is_wanted() => Some("it was cancelled".to_owned()),

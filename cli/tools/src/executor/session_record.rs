@@ -84,6 +84,17 @@ impl Executor {
         }
     }
 
+    /// As soon as they are written: a crash in their verdict must not lose this.
+    pub(super) fn note_ignore_rules(&self, changes: &[crate::FileChange]) {
+        if changes
+            .iter()
+            .any(|change| change.path.ends_with(".gitignore"))
+            && let Some(record) = self.session_record()
+        {
+            record.write(&record.0.join(CHANGED_IGNORE_RULES), &());
+        }
+    }
+
     pub(super) fn session_record(&self) -> Option<SessionRecord> {
         self.memory().session.clone()
     }
@@ -147,10 +158,6 @@ impl SessionRecord {
     /// Also by Git: a secret file may be ignored on one branch only.
     pub(super) fn has_changed_ignore_rules(&self) -> bool {
         self.0.join(CHANGED_IGNORE_RULES).exists() || self.has_older_changes()
-    }
-
-    pub(super) fn note_changed_ignore_rules(&self) {
-        self.write(&self.0.join(CHANGED_IGNORE_RULES), &());
     }
 
     pub(super) fn scratch(&self) -> PathBuf {
