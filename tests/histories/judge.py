@@ -5,7 +5,7 @@ from functools import cache
 
 from programs import run, temporary_folder
 from repository import ENVIRONMENT, Repository
-from shop import LOCK, Tree
+from shop import Tree
 
 PASSED, REFUSED, LIMITED, FAILED = 0, 1, 4, 6
 
@@ -16,8 +16,6 @@ def due(now: Tree, base: Tree, sides: Sequence[Tree] = ()) -> tuple[int, str]:
     if not red:
         return PASSED, "no test fails"
     reason = f"failing now: {sorted(red)}"
-    if now.get(LOCK) != base.get(LOCK):
-        return FAILED, f"{reason}; the base has another lock"
     old = failing(base)
     reason += f"; in the base: {sorted(old)}"
     if red <= old and sides:

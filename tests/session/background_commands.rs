@@ -54,7 +54,7 @@ fn a_server_outlives_its_turn_and_not_the_chat() -> Result<()> {
     terminal.press(&["y", "Enter"], "It had visitors.")?;
     let results = world.last_results()?;
     ensure!(
-        results[1].1.contains("hello") && results[2].1.contains("visited"),
+        results[2].1.contains("hello") && results[3].1.contains("visited"),
         "{results:#?}"
     );
     terminal.press(&["C-d"], "come back with:")?;

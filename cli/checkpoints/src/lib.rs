@@ -4,6 +4,7 @@
 //! Blocking; processes that share a store take turns.
 
 mod authors;
+mod background_step;
 mod base_tree;
 mod deltas;
 mod described_change;

@@ -158,7 +158,7 @@ impl<F: Frontend> Driver<F> {
             sandbox_tier: host.capabilities.sandbox_tier.clone(),
             terms: terms(&config.limits),
         });
-        Ok(Self {
+        let driver = Self {
             stream: SessionStream::open(&client, open).await?,
             mark: TurnMark::hold(&config.state, &config.session_id)?,
             progress: progress.allowing_unchecked(config.allow_unchecked),
@@ -177,7 +177,11 @@ impl<F: Frontend> Driver<F> {
             host,
             calls,
             config,
-        })
+        };
+        if last_seq > 1 && driver.config.tree.is_some() {
+            driver.inherit_work().await?;
+        }
+        Ok(driver)
     }
 
     /// Asks for the turn. A free request is told the situation here.
@@ -232,7 +236,7 @@ impl<F: Frontend> Driver<F> {
         match ended {
             Ok(Stop::InGoodOrder) => {
                 self.mark.remove();
-                self.tell_unchecked_work()?;
+                self.tell_unchecked_work().await?;
                 self.settle_radar().await?;
             }
             Ok(Stop::Abandoned) => {}

@@ -18,6 +18,7 @@ pub(super) fn with_store<T>(
     work: impl FnOnce(&mut Checkpoints<'_>) -> Result<T, Error>,
 ) -> Result<T, Error> {
     let config = invocation.checkpoints(&invocation.workplace()?);
+    invocation.background.record_writes();
     work(&mut Checkpoints::open(&config, now_unix_ms())?)
 }
 

@@ -13,6 +13,7 @@ use crate::{
     Cancellation,
     clock::Stopwatch,
     error::{Error, Result},
+    executor::BackgroundWrites,
     sandbox::BackgroundProcess,
 };
 
@@ -26,6 +27,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 #[derive(Clone, Default)]
 pub struct BackgroundCommands {
     commands: Arc<Mutex<KeptCommands>>,
+    writes: Arc<Mutex<BackgroundWrites>>,
     /// Here, so that it stays warm from one turn or MCP call to the next.
     pub(crate) evaluation: Arc<Mutex<Option<crate::executor::EvaluationVm>>>,
 }
@@ -51,9 +53,25 @@ impl BackgroundCommands {
         drop(self.evaluation.try_lock().map(|mut it| it.take()));
         let all = std::mem::take(&mut self.kept().by_id);
         let running = all.iter().filter(|(_, (_, it))| it.end().is_none());
-        running
-            .map(|(id, (line, _))| format!("stopped {}", named(*id, line)))
-            .collect()
+        let mut lines =
+            Vec::from_iter(running.map(|(id, (line, _))| format!("stopped {}", named(*id, line))));
+        drop(all);
+        if self.record_writes() {
+            lines.push(
+                "files changed in the background after the last check; run: aiex verify changes"
+                    .to_owned(),
+            );
+        }
+        lines
+    }
+
+    /// Makes a checkpoint of what they have written since the last one; true when there was something.
+    pub fn record_writes(&self) -> bool {
+        self.writes().record()
+    }
+
+    pub(crate) fn writes(&self) -> MutexGuard<'_, BackgroundWrites> {
+        self.writes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The last output of each, without taking it from the model.

@@ -9,7 +9,10 @@ use std::{
     sync::Arc,
 };
 
-use aiex_verification::{beam::CompiledModule, inputs::hash};
+use aiex_verification::{
+    beam::CompiledModule,
+    inputs::{hash, with_mode},
+};
 
 use crate::{Root, WorkspacePath, build_seed::names, clock::today_s};
 
@@ -71,11 +74,12 @@ impl ReadFiles {
     /// `None` for a file that cannot or may not be read.
     pub(crate) fn hash(&mut self, root: &Root, path: &WorkspacePath) -> Option<u64> {
         remembered(&mut self.hashes, root, path, |file, it| {
-            Some(if it.size() > HASHED_BYTES_MAX {
+            let hash = if it.size() > HASHED_BYTES_MAX {
                 hash(format!("{} {} {}", it.size(), it.mtime(), it.mtime_nsec()).as_bytes())
             } else {
                 hash(&content(file, HASHED_BYTES_MAX)?)
-            })
+            };
+            Some(with_mode(hash, it.mode() & 0o100 != 0))
         })
     }
 }

@@ -4,6 +4,7 @@
 //! executors of one project, in one process or more, may share a state directory.
 
 mod apply;
+mod background_writes;
 mod checkpointing;
 mod code_graph;
 mod commands;
@@ -49,6 +50,7 @@ use crate::{
     toolchain::Toolchain,
 };
 use aiex_verification::output_sanitizing::bounded;
+pub(crate) use background_writes::BackgroundWrites;
 pub(crate) use commands::EvaluationVm;
 pub use commands::{CheckupLine, Hook, HookEvent, HookReport, ProjectGit, Requested, ServerLaunch};
 use commands::{Copy, ProjectVm, TrialVm, TurnMemory, check};

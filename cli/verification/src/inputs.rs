@@ -142,6 +142,11 @@ pub fn tree_hash(files: &FileHashes) -> u64 {
     hash(format!("{files:?}").as_bytes())
 }
 
+/// Of a file in [`FileHashes`]. Git records this one bit of its mode, too.
+pub const fn with_mode(content: u64, is_executable: bool) -> u64 {
+    if is_executable { !content } else { content }
+}
+
 /// The first 64 bits of BLAKE3.
 pub fn hash(bytes: &[u8]) -> u64 {
     blake3::hash(bytes)

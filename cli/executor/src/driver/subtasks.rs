@@ -109,7 +109,14 @@ impl<F: Frontend> Driver<F> {
         if progress.end().is_some() {
             let events = self.events_of(&session_id).await?;
             let mut outcome = outcome(&session_id, &progress, &events);
-            self.host.executor.ask_for_last_check(&mut outcome);
+            let tools = std::sync::Arc::clone(&self.host.executor);
+            let look = move || {
+                tools.ask_for_last_check(&mut outcome);
+                outcome
+            };
+            let outcome = tokio::task::spawn_blocking(look)
+                .await
+                .map_err(|error| Error::internal(error.to_string()))?;
             if progress.ending() == Ending::Denied {
                 self.progress.note_denied();
             }
@@ -198,7 +205,7 @@ impl<F: Frontend> Driver<F> {
         Ok((host.ready().await?, config, prompt))
     }
 
-    async fn events_of(&self, session_id: &str) -> Result<Vec<SessionEvent>, Error> {
+    pub(super) async fn events_of(&self, session_id: &str) -> Result<Vec<SessionEvent>, Error> {
         let request = GetSessionRequest {
             session_id: session_id.to_owned(),
             include_events: true,

@@ -3,9 +3,13 @@
 use super::{Config, Driver};
 use crate::tool_host::ToolHost;
 use crate::{Error, Frontend, Notice};
+use aiex_client::event_of;
 use aiex_contract::{AskOptions, ErrorCode, Event, TurnEnd};
 use aiex_project_files::Head;
 use aiex_tool_calls::Verify;
+
+/// Forks of forks that are followed to a session that has run here.
+const FORK_DEPTH_MAX: usize = 8;
 
 pub(super) fn follow_session(host: &ToolHost, config: &Config) -> Result<(), Error> {
     let followed = config.began_unix_ms.map_or(Ok(()), |began| {
@@ -57,6 +61,41 @@ pub(super) fn note_prompt(host: &ToolHost, event: &Event, is_live: bool) {
 }
 
 impl<F: Frontend> Driver<F> {
+    /// Gives a fork the work of its origin, before its first turn here.
+    pub(super) async fn inherit_work(&self) -> Result<(), Error> {
+        let tools = &self.host.executor;
+        let fork = &self.config.session_id;
+        let mut session = fork.clone();
+        let mut turns = None;
+        for _ in 0..FORK_DEPTH_MAX {
+            if tools.knows_session(&session) {
+                let inherited =
+                    turns.map_or(Ok(()), |turns| tools.inherit_session(fork, &session, turns));
+                return inherited.map_err(|error| {
+                    Error::refused(ErrorCode::Internal, error.to_string(), error.hint())
+                });
+            }
+            // an origin may be erased, or somebody else's; the verdict then says that it has no base
+            let Ok(events) = self.events_of(&session).await else {
+                break;
+            };
+            let Some(Event::SessionCreated {
+                forked_from: Some(origin),
+                ..
+            }) = events.first().and_then(event_of)
+            else {
+                break;
+            };
+            let started = events
+                .iter()
+                .filter(|event| event.r#type == "turn_started")
+                .count();
+            turns = turns.or(started.try_into().ok());
+            session = origin.session.to_string();
+        }
+        Ok(())
+    }
+
     /// Tells the node what only this working tree knows of a free request.
     pub(super) async fn complete(&mut self, options: &mut AskOptions) {
         let tools = std::sync::Arc::clone(&self.host.executor);
@@ -86,12 +125,17 @@ impl<F: Frontend> Driver<F> {
     }
 
     /// A turn that completes has said so by its verdict.
-    pub(super) fn tell_unchecked_work(&mut self) -> Result<(), F::Error> {
+    pub(super) async fn tell_unchecked_work(&mut self) -> Result<(), F::Error> {
         let was_cut_short = self
             .progress
             .end()
             .is_some_and(|end| *end != TurnEnd::Completed);
-        if was_cut_short && self.config.tree.is_some() && self.host.executor.has_unchecked_work() {
+        let tools = std::sync::Arc::clone(&self.host.executor);
+        let look = move || tools.has_unchecked_work();
+        if was_cut_short
+            && self.config.tree.is_some()
+            && tokio::task::spawn_blocking(look).await.unwrap_or(true)
+        {
             self.frontend.show(Notice::Warning("this session's changes have not passed a check; its next turn ends with one, or run: aiex verify changes"))?;
         }
         Ok(())

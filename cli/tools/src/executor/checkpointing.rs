@@ -4,7 +4,7 @@ use aiex_checkpoints::{
     Checkpoint, Checkpoints, Config, Error, Evidence, Overwritten, TakeBackScope, WorkStep, named,
 };
 use aiex_contract::{DURING_COMMAND, FileAccess, IGNORED_KEPT, NO_COPY_KEPT, Need, PlannedEffect};
-use aiex_tool_calls::{Commit, Effect, Evaluate, FetchPage, RunTests, effect_of, headline};
+use aiex_tool_calls::{Commit, Effect, Evaluate, FetchPage, RunTests, Tool, effect_of, headline};
 
 use super::{Executor, PreparedCall, session_record::SessionRecord};
 use crate::{ToolCall, ToolOutcome, Verdict, VerdictOutcome, clock::today_ms};
@@ -39,11 +39,46 @@ impl Executor {
         prepared: Option<&PreparedCall>,
         run: impl FnOnce() -> ToolOutcome,
     ) -> (ToolOutcome, Option<String>) {
+        let tool = Tool::of(call).ok();
+        let has_written_before = self.record_background_writes();
+        if matches!(&tool, Some(Tool::RunCommand(wanted)) if wanted.background) {
+            self.background.writes().mark(&call.call_id);
+        }
+        let is_step = may_write_tree(call, prepared.map(|prepared| &prepared.effect));
+        let (mut outcome, warning) = if is_step {
+            self.as_step(call, prepared, run)
+        } else {
+            (run(), None)
+        };
+        let has_written = self
+            .background
+            .writes()
+            .record_after(is_step.then_some(&call.call_id));
+        let may_write_later = is_step && self.background.writes().is_active();
+        let is_last_check = matches!(&tool, Some(Tool::Verify(wanted)) if wanted.confirm);
+        if (has_written_before || has_written || may_write_later) && !is_last_check {
+            self.ask_for_last_check(&mut outcome);
+        }
+        (outcome, warning)
+    }
+
+    pub(super) fn record_background_writes(&self) -> bool {
+        let (Some(store), Some(record)) = (&self.checkpoints, self.session_record()) else {
+            return false;
+        };
+        let mut writes = self.background.writes();
+        writes.follow(store, &record);
+        writes.record()
+    }
+
+    fn as_step(
+        &self,
+        call: &ToolCall,
+        prepared: Option<&PreparedCall>,
+        run: impl FnOnce() -> ToolOutcome,
+    ) -> (ToolOutcome, Option<String>) {
         let effect = effect_of(&call.name);
         let planned = prepared.map(|prepared| &prepared.effect);
-        if !may_write_tree(call, planned) {
-            return (run(), None);
-        }
         let is_work = effect != Some(Effect::Check)
             && !matches!(
                 planned,

@@ -29,6 +29,7 @@ mod outside;
 mod project_copy;
 mod read_git;
 mod read_only;
+mod replaced_dependencies;
 mod sandbox_job_builder;
 mod server;
 mod situation;
@@ -141,7 +142,10 @@ impl Executor {
         let tree =
             (access.needs.is_empty() && wanted.argv == ["mix", "test"] && wanted.env.is_empty())
                 .then(|| self.tree_signature());
-        self.note_dependencies();
+        let projects = self.note_dependencies();
+        let replaced = replaced_dependencies::ReplacedDependencies { tools: self };
+        let kept = downloads::fetches_dependencies(&wanted.parts())
+            .then(|| replaced.keep(projects.iter()));
         let finished = match &access.needs {
             needs if needs.contains(&Need::Outside) => self.run_outside(wanted, &line),
             needs if needs.contains(&Need::Git) => {
@@ -150,6 +154,7 @@ impl Executor {
             _ => self.run_sandboxed(wanted, watch.as_ref(), &mut trail),
         };
         self.mark_changed_dependencies();
+        kept.into_iter().for_each(|kept| replaced.settle(kept));
         self.memory().verified.suite = tree
             .flatten()
             .filter(|_| finished.as_ref().is_ok_and(has_passed_tests));

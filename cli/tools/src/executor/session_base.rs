@@ -96,6 +96,7 @@ impl Executor {
             ..self.clone()
         };
         view.memory().session = Some(SessionRecord(directory));
+        view.record_background_writes();
         view.has_unchecked_work()
     }
 
@@ -124,7 +125,8 @@ impl Executor {
             verdict.warm || verdict.has_failed() || verdict.obstacle().is_some()
         });
         let is_free_request = self.memory().is_free_request;
-        if is_free_request && !is_settled && self.has_unchecked_work() {
+        let may_grow = self.background.writes().is_active() && self.can_check(&[".".to_owned()]);
+        if is_free_request && !is_settled && (may_grow || self.has_unchecked_work()) {
             outcome.verdict.get_or_insert(Verdict::POSTPONED).warm = true;
         }
     }

@@ -10,7 +10,7 @@ use aiex_checkpoints::WorkStep;
 use aiex_contract::{Task, TurnNumber};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use super::{Executor, create_private};
+use super::{Executor, background_writes::BackgroundMark, create_private};
 use crate::{build_seed::names, error::Result};
 
 /// Has the number of the last turn, as long as the record is whole.
@@ -24,6 +24,7 @@ const PASSED_TREES_MAX: usize = 100;
 const CHANGED_IGNORE_RULES: &str = "ignore-rules";
 /// Has the changes that an `aiex` before 0.5.0 made, which are no steps here.
 const FILES: &str = "files";
+const BACKGROUND_MARK: &str = "background";
 const SCRATCH: &str = "scratch";
 
 /// A directory in the state directory.
@@ -62,6 +63,35 @@ impl Executor {
         memory.named_tests.clear();
         drop(memory);
         self.note_request(&task.asked());
+        Ok(())
+    }
+
+    /// False until a turn of this session has run in this working tree.
+    pub fn knows_session(&self, session_id: &str) -> bool {
+        self.session_directory("sessions", session_id)
+            .is_ok_and(|directory| SessionRecord(directory).scratch().exists())
+    }
+
+    /// Gives a fork with `turns` turns its origin's work. That has the origin's later steps, as far as they are in the tree.
+    ///
+    /// # Errors
+    /// When the state directory cannot be written.
+    pub fn inherit_session(&self, fork: &str, origin: &str, turns: TurnNumber) -> Result<()> {
+        let fork = SessionRecord(self.session_directory("sessions", fork)?);
+        let origin = SessionRecord(self.session_directory("sessions", origin)?);
+        create_private(&fork.scratch())?;
+        if let Some(last) =
+            read::<TurnNumber>(&origin.0.join(LAST_TURN)).filter(|_| origin.is_whole())
+        {
+            fork.write(&fork.0.join(LAST_TURN), &last.min(turns));
+        }
+        if origin.has_changed_ignore_rules() {
+            fork.write(&fork.0.join(CHANGED_IGNORE_RULES), &());
+        }
+        fork.write(&fork.0.join(STEPS), &origin.steps());
+        fork.write(&fork.0.join(PASSED_TREES), &origin.passed_trees());
+        // a rewind may have led to a tree that never passed
+        fork.set_unchecked(origin.is_unchecked() || !origin.steps().is_empty());
         Ok(())
     }
 
@@ -158,6 +188,14 @@ impl SessionRecord {
     /// Also by Git: a secret file may be ignored on one branch only.
     pub(super) fn has_changed_ignore_rules(&self) -> bool {
         self.0.join(CHANGED_IGNORE_RULES).exists() || self.has_older_changes()
+    }
+
+    pub(super) fn background_mark(&self) -> Option<BackgroundMark> {
+        read(&self.0.join(BACKGROUND_MARK))
+    }
+
+    pub(super) fn set_background_mark(&self, mark: Option<&BackgroundMark>) {
+        self.write(&self.0.join(BACKGROUND_MARK), &mark);
     }
 
     pub(super) fn scratch(&self) -> PathBuf {

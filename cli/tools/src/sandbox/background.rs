@@ -117,6 +117,12 @@ impl BackgroundProcess {
         locked(&self.said).end.clone()
     }
 
+    /// Tells whether it has ended, also after this handle is gone.
+    pub(crate) fn end_test(&self) -> Box<dyn Fn() -> bool + Send> {
+        let said = Arc::clone(&self.said);
+        Box::new(move || locked(&said).end.is_some())
+    }
+
     /// Of this machine's loopback.
     pub(crate) const fn port(&self) -> Option<u16> {
         self.port

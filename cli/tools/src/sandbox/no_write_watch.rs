@@ -17,6 +17,14 @@ impl NoWriteWatch {
         match *self {}
     }
 
+    pub(crate) const fn peek(&self) -> Option<Writers> {
+        match *self {}
+    }
+
+    pub(crate) const fn take(&self) -> Option<Writers> {
+        match *self {}
+    }
+
     pub(crate) const fn finish(self) -> Option<Writers> {
         match self {}
     }

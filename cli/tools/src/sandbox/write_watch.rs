@@ -14,7 +14,7 @@ use std::{
     io,
     os::{fd::OwnedFd, unix::net::UnixStream},
     path::Path,
-    sync::Arc,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     thread::JoinHandle,
 };
 
@@ -32,23 +32,27 @@ pub(crate) struct WriteWatch {
     socket: Arc<OwnedFd>,
     /// Closed to end the thread.
     running: UnixStream,
-    thread: JoinHandle<Option<Writers>>,
+    /// Gives `None` when it could not watch to the end.
+    thread: JoinHandle<Option<()>>,
+    tally: Arc<Mutex<WriteTally>>,
 }
 
 impl WriteWatch {
     /// # Errors
     /// When the user may have no more descriptors, threads or inotify instances.
     pub(crate) fn start(project: &Path) -> io::Result<Self> {
-        let tally = WriteTally::new(project)?;
+        let tally = Arc::new(Mutex::new(WriteTally::new(project)?));
+        let shared = Arc::clone(&tally);
         let (socket, handed_over) = UnixStream::pair()?;
         let (running, ended) = UnixStream::pair()?;
         let thread = std::thread::Builder::new()
             .name("aiex-write-watch".to_owned())
-            .spawn(move || watch(tally, &handed_over, &ended))?;
+            .spawn(move || watch(&shared, &handed_over, &ended))?;
         Ok(Self {
             socket: Arc::new(socket.into()),
             running,
             thread,
+            tally,
         })
     }
 
@@ -60,30 +64,50 @@ impl WriteWatch {
     /// `None` when the command ran unwatched: in a container, or where the kernel refuses.
     pub(crate) fn finish(self) -> Option<Writers> {
         drop(self.running);
-        self.thread.join().ok().flatten()
+        self.thread.join().ok().flatten()?;
+        locked(&self.tally).writers()
+    }
+
+    /// The same while the command runs, since the last [`Self::take`].
+    pub(crate) fn peek(&self) -> Option<Writers> {
+        locked(&self.tally).writers()
+    }
+
+    /// As [`Self::peek`], and the count begins anew.
+    pub(crate) fn take(&self) -> Option<Writers> {
+        let mut tally = locked(&self.tally);
+        let writers = tally.writers();
+        tally.begin_again();
+        writers
     }
 }
 
-fn watch(mut tally: WriteTally, handed_over: &UnixStream, ended: &UnixStream) -> Option<Writers> {
+fn locked(tally: &Mutex<WriteTally>) -> MutexGuard<'_, WriteTally> {
+    tally.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn watch(tally: &Mutex<WriteTally>, handed_over: &UnixStream, ended: &UnixStream) -> Option<()> {
     let mut first = [handed_over, ended].map(|it| PollFd::new(it, PollFlags::IN));
     wait(&mut first)?;
     if first[0].revents().is_empty() {
         return None;
     }
     let (_, listener) = receive_socket(handed_over).ok()??;
+    let events = locked(tally).start_watching();
     let mut has_processes = true;
     loop {
         let mut watched = [
             PollFd::new(ended, PollFlags::IN),
-            PollFd::new(tally.events(), PollFlags::IN),
+            PollFd::new(&events, PollFlags::IN),
             PollFd::new(&listener, PollFlags::IN),
         ];
         wait(&mut watched[..if has_processes { 3 } else { 2 }])?;
         let [end, _, announced] = watched.map(|it| it.revents());
+        let mut tally = locked(tally);
         // first: what happened before a call is not explained by it
         tally.read_events();
         if !end.is_empty() {
-            return Some(tally.writers());
+            return Some(());
         }
         if announced.contains(PollFlags::IN) {
             answer(&listener, &mut tally);

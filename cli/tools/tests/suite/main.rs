@@ -7,6 +7,7 @@
     dead_code
 )]
 
+mod background_writes;
 mod claims;
 mod crash;
 mod dependencies;

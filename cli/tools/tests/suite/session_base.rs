@@ -190,3 +190,20 @@ fn a_merge_has_two_sides() {
         ),
     ]);
 }
+
+#[test]
+fn a_fork_has_the_work_of_its_origin() {
+    let project = Project::bare().in_session();
+    project.put("mix.exs", "");
+    project.run("run_command", serde_json::json!({"argv": ["touch", "new"]}));
+    let tools = &project.executor;
+    tools.inherit_session("fork", "session", 1).unwrap();
+    assert!(tools.has_unchecked_work_of("fork"));
+    tools
+        .begin_turn("fork", 2, &aiex_contract::Task::Undo { turn: 0 })
+        .unwrap();
+    assert_eq!(
+        tools.base(),
+        aiex_tools::BaseTree::whole([("new".to_owned(), None)].into())
+    );
+}

@@ -348,3 +348,37 @@ fn all_runs_share_the_seed_that_is_printed_on_every_elixir() {
         format!("rate {} .", rest.lines().next().unwrap()).repeat(2)
     );
 }
+
+#[test]
+fn the_map_sees_a_mode_and_what_an_applications_mix_file_reads() {
+    let project = Project::bare();
+    let mixfile = |name, options| {
+        format!("defmodule {name} do\nuse Mix.Project\ndef project, do: [{options}]\nend\n")
+    };
+    project.put("all/mix.exs", &mixfile("All", "apps_path: \"apps\""));
+    project.put("all/apps/a/mix.exs", &mixfile("A", "app: :a, version: \"1.0.0\", size: unquote(File.read!(\"SIZE\")), build_path: \"../../_build\""));
+    project.put("all/apps/a/SIZE", "1");
+    project.put("all/apps/a/script", "");
+    project.put("all/apps/a/test/test_helper.exs", "ExUnit.start()");
+    project.put(
+        "all/apps/a/test/a_test.exs",
+        "defmodule ATest do\nuse ExUnit.Case\ntest \"a\", do: File.stat!(\"script\")\nend\n",
+    );
+    project.put("other/mix.exs", &mixfile("Other", "app: :other"));
+    project.put("other/test/test_helper.exs", "");
+    let tests = |path| change(&project, path, "", "1").0.steps.remove(3);
+    let ran = |path| tests(path).tests.unwrap().files.ran;
+    assert!(
+        tests("all/README.md")
+            .detail
+            .ends_with("runs them (1):\n  other")
+    );
+    assert_eq!(ran("all/README.md"), 0);
+    assert_eq!(ran("all/apps/a/SIZE"), 1);
+    std::fs::set_permissions(
+        project.path("all/apps/a/script"),
+        std::os::unix::fs::PermissionsExt::from_mode(0o755),
+    )
+    .unwrap();
+    assert_eq!(ran("all/README.md"), 1);
+}

@@ -14,20 +14,42 @@ defmodule Aiex.SettingFiles do
   end
 
   def stop do
-    for {name, arity} <- @traced, do: :erlang.trace_pattern({:file, name, arity}, false, [:meta])
-    delivered = :erlang.trace_delivered(:all)
-    receive do: ({:trace_delivered, :all, ^delivered} -> :ok)
-    send(__MODULE__, {:take, self()})
-    seen = receive do: ({__MODULE__, seen} -> seen)
-
-    :persistent_term.put(
-      __MODULE__,
-      seen |> Enum.uniq() |> Enum.flat_map(&of_project/1) |> Enum.sort()
-    )
+    seen = take() ++ of_applications()
+    :persistent_term.put(__MODULE__, seen |> Enum.filter(&of_project?/1) |> :lists.usort())
   end
 
   # As `{:file | :directory, path}`.
   def all, do: :persistent_term.get(__MODULE__, [])
+
+  # Mix loads each `mix.exs` of an umbrella once, and would do it later.
+  defp of_applications do
+    applications = (Mix.Project.get() && Mix.Project.apps_paths()) || %{}
+
+    Enum.flat_map(applications, fn {app, path} ->
+      watch()
+      Mix.Project.in_project(app, path, fn _ -> take() end)
+    end)
+  rescue
+    # Mix reports it when it loads that file itself
+    _ -> if Process.whereis(__MODULE__), do: take(), else: []
+  end
+
+  defp take do
+    for {name, arity} <- @traced, do: :erlang.trace_pattern({:file, name, arity}, false, [:meta])
+    delivered = :erlang.trace_delivered(:all)
+    receive do: ({:trace_delivered, :all, ^delivered} -> :ok)
+    tracer = Process.whereis(__MODULE__)
+    Process.unregister(__MODULE__)
+    send(tracer, {:take, self()})
+    receive do: ({__MODULE__, seen} -> seen |> Enum.uniq() |> Enum.flat_map(&expanded/1))
+  end
+
+  defp expanded({kind, path}) do
+    [{kind, Path.expand(path)}]
+  rescue
+    # an open file, or one in memory
+    _ -> []
+  end
 
   defp collect(seen) do
     receive do
@@ -38,9 +60,7 @@ defmodule Aiex.SettingFiles do
   end
 
   # Mix reads its own files, too; none of them lies in the project.
-  defp of_project({kind, path}) do
-    path = Path.expand(path)
-
+  defp of_project?({_kind, path}) do
     places = [
       System.user_home(),
       Mix.Utils.mix_home(),
@@ -51,10 +71,6 @@ defmodule Aiex.SettingFiles do
     places =
       for place <- places, place, not String.starts_with?(File.cwd!(), place), do: place <> "/"
 
-    own? = String.starts_with?(path <> "/", places) or path == System.get_env("AIEX_NEEDS")
-    if own?, do: [], else: [{kind, path}]
-  rescue
-    # an open file, or one in memory
-    _ -> []
+    not String.starts_with?(path <> "/", places) and path != System.get_env("AIEX_NEEDS")
   end
 end

@@ -12,7 +12,7 @@ use crate::{
     error::{Error, Result},
     lock::Lock,
     path::WorkspacePath,
-    sandbox::Tier,
+    sandbox::{Tier, WriteWatch},
 };
 
 /// How long a command without a port is watched, so that one which fails at once is told as failed.
@@ -68,9 +68,12 @@ impl Executor {
         self.lend_scratch(&mut job);
         self.lend_needs(&mut job);
         job.services.retain(|it| Some(*it) != wanted.port);
+        let watch = WriteWatch::start(&self.config.project_root).ok();
+        job.write_watch = watch.as_ref().map(WriteWatch::socket);
         let process = self
             .sandbox()
             .start_in_background(self.masked(job)?, wanted.port)?;
+        self.background.writes().add(watch, &process);
         let line = wanted.argv.join(" ");
         trail.allowed_with("execute", &line, self.tier_note(), 0);
         let limit = match wanted.port {

@@ -47,11 +47,21 @@ impl Executor {
         seed: Option<PathBuf>,
         is_whole: bool,
     ) -> Result<bool> {
+        self.build_seed(project, name, seed, is_whole)?.follow()
+    }
+
+    pub(super) fn build_seed(
+        &self,
+        project: &WorkspacePath,
+        name: &str,
+        seed: Option<PathBuf>,
+        is_whole: bool,
+    ) -> Result<BuildSeed> {
         let root = self.workspace.project();
         let lock = root.read_text(&self.owner(project).child("mix.lock"));
         let build = self.build_directory(project, name);
         create_private(&build)?;
-        let seeded = BuildSeed {
+        Ok(BuildSeed {
             build,
             project: root.location().join(self.owner(project).as_str()),
             seed,
@@ -61,8 +71,7 @@ impl Executor {
                 .map(|it| root.location().join(it.as_str())),
             lock: lock.map(|file| file.content).unwrap_or_default(),
             is_whole,
-        };
-        seeded.follow()
+        })
     }
 
     /// Where the developer's own Mix builds; `None` where commands may not read that.

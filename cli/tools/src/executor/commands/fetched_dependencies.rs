@@ -19,8 +19,8 @@ use crate::{
 type FetchedVersions = BTreeMap<String, BTreeMap<String, String>>;
 
 impl Executor {
-    /// Before a command. The note is on disk, so that what a killed command fetched is marked later.
-    pub(super) fn note_dependencies(&self) {
+    /// Before a command. The note is on disk, so that what a killed command fetched is marked later. Gives the projects.
+    pub(super) fn note_dependencies(&self) -> BTreeSet<WorkspacePath> {
         self.mark_changed_dependencies();
         let found = walk(
             self.workspace.project(),
@@ -44,6 +44,7 @@ impl Executor {
             serde_json::json!(versions).to_string(),
         )
         .ok();
+        owners
     }
 
     pub(super) fn mark_changed_dependencies(&self) {

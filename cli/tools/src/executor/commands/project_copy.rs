@@ -9,7 +9,9 @@ use std::{
 
 use aiex_checkpoints::{Blob, Overlay};
 
-use super::{super::Executor, sandbox_job_builder::Start};
+use super::{
+    super::Executor, replaced_dependencies::ReplacedDependencies, sandbox_job_builder::Start,
+};
 use crate::{
     Root,
     error::{Error, Result},
@@ -76,6 +78,8 @@ pub(in crate::executor) struct Copy {
     purpose: CopyPurpose,
     /// Has dependencies of its own, not the lent ones.
     has_dependencies: AtomicBool,
+    /// For the projects whose lock is not the present one.
+    older_dependencies: Vec<(WorkspacePath, PathBuf)>,
 }
 
 impl Copy {
@@ -104,6 +108,22 @@ impl Copy {
             .and_then(|()| fs::write(&target, bytes))
             .and_then(|()| fs::set_permissions(&target, mode));
         written.map_err(|error| Error::io(format!("writing {path} into the copy"), error))
+    }
+
+    /// Also before the links are made.
+    fn add_older_dependencies(&self) -> Result<()> {
+        for (project, older) in &self.older_dependencies {
+            let place = self.tree().join(project.child("deps").as_str());
+            copy_tree(
+                &Root::open(older, false)?,
+                &WorkspacePath::root(),
+                &place,
+                &|_, link| link,
+                &mut 0,
+            )?;
+            self.has_dependencies.store(true, Ordering::Relaxed);
+        }
+        Ok(())
     }
 
     /// Adds what the overlay has, and the links of the working tree.
@@ -167,12 +187,22 @@ impl Executor {
         let root = self.workspace.project().location();
         let shown_at = self.shown_root(Some(copy));
         let seed = self.build_directory(start.project, "test");
-        self.follow(
+        let mut build = self.build_seed(
             start.project,
             copy.build_name(),
             Some(seed),
             !copy.is_elsewhere(),
         )?;
+        build.follow()?;
+        // after the present ones, so that the seed is known not to be built from these
+        if let Some((_, older)) = copy
+            .older_dependencies
+            .iter()
+            .find(|(project, _)| *project == self.owner(start.project))
+        {
+            build.dependencies = Some(older.clone());
+            build.follow()?;
+        }
         let mut borrowed = Vec::new();
         if let Some(place) = self.dependencies(start.project) {
             borrowed.push((root.join(place.as_str()), place));
@@ -327,6 +357,7 @@ impl Executor {
             place: place.map_err(failed)?,
             purpose,
             has_dependencies: false.into(),
+            older_dependencies: ReplacedDependencies { tools: self }.of_tree(overlay),
         };
         fs::create_dir(copy.tree())
             .and_then(|()| fs::create_dir(copy.side()))
@@ -368,6 +399,7 @@ impl Executor {
                 });
             }
         }
+        copy.add_older_dependencies()?;
         copy.complete(root, &found.links, overlay)?;
         Ok(copy)
     }

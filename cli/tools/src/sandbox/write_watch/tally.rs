@@ -46,6 +46,7 @@ pub(super) struct WriteTally {
     /// Old and new name, in their order.
     renames: Vec<(PathBuf, PathBuf)>,
     has_gaps: bool,
+    is_watching: bool,
 }
 
 /// A path that the command named in a call.
@@ -63,21 +64,30 @@ struct TouchedPath {
 
 impl WriteTally {
     pub(super) fn new(project: &Path) -> io::Result<Self> {
-        let began = today().duration_since(UNIX_EPOCH).unwrap_or_default();
         Ok(Self {
             project: project.to_owned(),
-            began: (began.as_secs().cast_signed(), began.subsec_nanos().into()),
+            began: now(),
             events: Arc::new(inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?),
             directories: HashMap::new(),
             files: BTreeMap::new(),
             renames: Vec::new(),
             has_gaps: false,
+            is_watching: false,
         })
     }
 
-    /// Readable when [`Self::read_events`] has work.
-    pub(super) fn events(&self) -> &OwnedFd {
-        &self.events
+    /// The command has begun to announce. Gives what is readable when [`Self::read_events`] has work.
+    pub(super) fn start_watching(&mut self) -> Arc<OwnedFd> {
+        self.is_watching = true;
+        Arc::clone(&self.events)
+    }
+
+    /// Forgets all but the files that are still open.
+    pub(super) fn begin_again(&mut self) {
+        self.files.retain(|_, file| file.opens > 0);
+        self.renames.clear();
+        self.began = now();
+        self.has_gaps = false;
     }
 
     pub(super) fn note_gap(&mut self) {
@@ -126,7 +136,8 @@ impl WriteTally {
         }
     }
 
-    pub(super) fn writers(mut self) -> Writers {
+    pub(super) fn writers(&mut self) -> Option<Writers> {
+        self.read_events();
         // when somebody takes the old name, the new one may be all that is left of a file
         for (old, new) in &self.renames {
             let is_shared = self.files.get(old).is_some_and(|it| it.is_shared);
@@ -138,16 +149,16 @@ impl WriteTally {
             has_gaps: self.has_gaps,
             ..Writers::default()
         };
-        for (path, mut file) in self.files {
-            let now = self.project.join(&path).symlink_metadata().ok();
+        for (path, file) in &mut self.files {
+            let now = self.project.join(path).symlink_metadata().ok();
             file.settle_move(now.as_ref());
             if file.is_shared || file.opens > 0 {
-                writers.shared.insert(path);
+                writers.shared.insert(path.clone());
             } else if file.existed || now.is_some() {
-                writers.alone.insert(path);
+                writers.alone.insert(path.clone());
             }
         }
-        writers
+        self.is_watching.then_some(writers)
     }
 
     fn expect_open(&mut self, path: &Path, flags: i32) -> Option<PathBuf> {
@@ -294,4 +305,9 @@ impl TouchedPath {
 
 fn stamp(file: &Metadata) -> Stamp {
     (file.ino(), file.ctime(), file.ctime_nsec())
+}
+
+fn now() -> (i64, i64) {
+    let now = today().duration_since(UNIX_EPOCH).unwrap_or_default();
+    (now.as_secs().cast_signed(), now.subsec_nanos().into())
 }

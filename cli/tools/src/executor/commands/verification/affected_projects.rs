@@ -99,6 +99,28 @@ impl Verifier<'_> {
         builds
     }
 
+    /// The projects beside these builds of which no map says what their tests read.
+    pub(super) fn unmapped_beside(&self, builds: &[Build]) -> Vec<String> {
+        let helpers = self
+            .files
+            .keys()
+            .filter(|path| path.ends_with("test/test_helper.exs"));
+        let projects =
+            helpers.filter_map(|path| self.tools.mix_project(&WorkspacePath::parse(path).ok()?));
+        let owners = BTreeSet::from_iter(projects.map(|project| self.tools.owner(&project)));
+        let is_unknown = |project: &&WorkspacePath| {
+            !builds
+                .iter()
+                .any(|build| project.is_beneath(&build.directory))
+                && !self.tools.map_file(project).exists()
+        };
+        owners
+            .iter()
+            .filter(is_unknown)
+            .map(ToString::to_string)
+            .collect()
+    }
+
     fn has_read_one(&self, project: &WorkspacePath, paths: &[String]) -> bool {
         let is_one = |input: &Input| matches!(input, Input::File(read) | Input::Directory(read) if paths.iter().any(|path| Path::new(path).starts_with(read)));
         let map = TestMap::from_bytes(&fs::read(self.tools.map_file(project)).unwrap_or_default());

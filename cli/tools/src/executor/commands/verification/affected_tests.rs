@@ -70,7 +70,7 @@ impl Verifier<'_> {
                 changed_functions(&self.changes, &suite.now, &suite.map.used(&suite.now))
             }));
         }
-        Ok(summary.holds())
+        Ok(summary.holds(&self.unmapped_beside(builds)))
     }
 
     /// Where the answer depends on the tests that the map left out, those run and are counted.

@@ -182,7 +182,7 @@ impl TestsSummary {
         self.concluded(StepStatus::Failed, &told)
     }
 
-    pub(super) fn holds(mut self) -> VerdictStep {
+    pub(super) fn holds(mut self, unmapped: &[String]) -> VerdictStep {
         let mut parts = Vec::new();
         for project in self.projects.iter().filter(|it| it.files.total > 0) {
             let TestFiles {
@@ -220,6 +220,10 @@ impl TestsSummary {
         told.extend(red_tests::listed(
             "changed, and run by no passing test file",
             &self.tests.untested,
+        ));
+        told.extend(red_tests::listed(
+            "projects that did not run and have no test map; `aiex verify changes --all` runs them",
+            unmapped,
         ));
         told.extend(self.withheld_line());
         let has_passed = self

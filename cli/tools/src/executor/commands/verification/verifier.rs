@@ -7,7 +7,7 @@ use std::cell::Cell;
 use aiex_checkpoints::{Blob, Overlay};
 use aiex_contract::MIGRATIONS_STEP;
 use aiex_verification::{
-    inputs::{FileHashes, hash, tree_hash},
+    inputs::{FileHashes, hash, tree_hash, with_mode},
     obstacles::Blocked,
     skip_rest, stop_at,
 };
@@ -190,7 +190,7 @@ impl<'v> Verifier<'v> {
         ) % SEED_MAX
     }
 
-    /// Names what a run in a tree depends on. The fetched dependencies are always those of the present lock.
+    /// Names what a run in a tree depends on. The fetched dependencies follow from its lock and the present one.
     pub(super) fn key_of(&self, project: &WorkspacePath, tree: &Overlay) -> String {
         let tools = self.tools;
         let elixir = tools
@@ -217,7 +217,10 @@ impl<'v> Verifier<'v> {
         let mut files = self.files.clone();
         for (path, blob) in tree {
             match blob {
-                Some(Blob::File { bytes, .. }) => files.insert(path.clone(), hash(bytes)),
+                Some(Blob::File {
+                    bytes,
+                    is_executable,
+                }) => files.insert(path.clone(), with_mode(hash(bytes), *is_executable)),
                 Some(Blob::Link(target)) => {
                     files.insert(path.clone(), hash(target.as_os_str().as_encoded_bytes()))
                 }

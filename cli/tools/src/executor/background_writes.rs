@@ -1,0 +1,154 @@
+//! What background commands write after their calls is the session's work, too. It becomes a step of the latest call.
+
+use aiex_checkpoints::{Checkpoints, Config, Error, ObjectId, TakeBackScope, WorkStep};
+use aiex_contract::Writers;
+use serde::{Deserialize, Serialize};
+
+use super::session_record::SessionRecord;
+use crate::{
+    clock::today_ms,
+    sandbox::{BackgroundProcess, WriteWatch},
+};
+
+/// The commands whose writes are not all recorded yet.
+#[derive(Default)]
+pub(crate) struct BackgroundWrites {
+    commands: Vec<WatchedCommand>,
+    session: Option<(Config, SessionRecord)>,
+}
+
+struct WatchedCommand {
+    watch: Option<WriteWatch>,
+    has_ended: Box<dyn Fn() -> bool + Send>,
+}
+
+/// How far the writes are recorded. It is on disk, so that the next program takes up what a killed one left.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct BackgroundMark {
+    call_id: String,
+    tree: ObjectId,
+}
+
+impl BackgroundWrites {
+    pub(super) fn add(&mut self, watch: Option<WriteWatch>, process: &BackgroundProcess) {
+        self.commands
+            .retain(|command| self.session.is_some() || !(command.has_ended)());
+        self.commands.push(WatchedCommand {
+            watch,
+            has_ended: process.end_test(),
+        });
+    }
+
+    pub(super) fn follow(&mut self, store: &Config, record: &SessionRecord) {
+        self.session = Some((store.clone(), record.clone()));
+    }
+
+    /// True when more may be written.
+    pub(super) const fn is_active(&self) -> bool {
+        !self.commands.is_empty()
+    }
+
+    /// Before a call that starts a command.
+    pub(super) fn mark(&self, call_id: &str) {
+        self.attempt(|store, record| {
+            record.set_background_mark(Some(&BackgroundMark {
+                call_id: call_id.to_owned(),
+                tree: store.present(None)?,
+            }));
+            Ok(false)
+        });
+    }
+
+    /// Makes a step of what was written since the last time; true when there was some.
+    pub(crate) fn record(&mut self) -> bool {
+        self.record_after(None)
+    }
+
+    /// The same right after a call with a checkpoint of its own.
+    pub(super) fn record_after(&mut self, call_id: Option<&str>) -> bool {
+        let mark = self
+            .session
+            .as_ref()
+            .and_then(|(_, record)| record.background_mark());
+        let Some(mark) = mark else {
+            // the commands came from another session, as after a rewind
+            if let Some(call_id) = call_id.filter(|_| self.is_active()) {
+                self.mark(call_id);
+            }
+            return false;
+        };
+        // before the look, so that a command's last write is in it
+        let have_ended = Vec::from_iter(self.commands.iter().map(|command| (command.has_ended)()));
+        let has_written = self.attempt(|store, record| {
+            let mut seen = self.writers(WriteWatch::take);
+            let next = BackgroundMark {
+                tree: store.present(None)?,
+                call_id: call_id.unwrap_or(&mark.call_id).to_owned(),
+            };
+            // a write during the scan may be on either side of it, so it counts now and the next time
+            seen.extend(self.writers(WriteWatch::peek));
+            let writers = together(seen);
+            // without a watch, the call's own checkpoint says all that is known
+            let kept = if writers.is_none() && call_id.is_some() {
+                None
+            } else {
+                store.keep_background(&next.call_id, [mark.tree, next.tree], writers.as_ref())?
+            };
+            if let Some(kept) = &kept {
+                record.set_unchecked(true);
+                record.set_step(
+                    kept.number,
+                    Some(WorkStep {
+                        number: kept.number,
+                        call_id: kept.call_id.clone(),
+                        scope: TakeBackScope::AlsoUnknown,
+                    }),
+                );
+            }
+            record.set_background_mark(have_ended.contains(&false).then_some(&next));
+            Ok(kept.is_some())
+        });
+        let mut have_ended = have_ended.into_iter();
+        self.commands.retain(|_| have_ended.next() != Some(true));
+        has_written
+    }
+
+    fn writers(&self, read: fn(&WriteWatch) -> Option<Writers>) -> Vec<Option<Writers>> {
+        self.commands
+            .iter()
+            .map(|command| command.watch.as_ref().and_then(read))
+            .collect()
+    }
+
+    /// After a failure, anything may have been written.
+    fn attempt(
+        &self,
+        work: impl FnOnce(&mut Checkpoints<'_>, &SessionRecord) -> Result<bool, Error>,
+    ) -> bool {
+        let Some((store, record)) = &self.session else {
+            return false;
+        };
+        Checkpoints::open(store, today_ms())
+            .and_then(|mut store| work(&mut store, record))
+            .unwrap_or_else(|error| {
+                tracing::warn!(%error, "could not record what background commands wrote");
+                record.note_gap();
+                record.set_unchecked(true);
+                record.set_background_mark(None);
+                true
+            })
+    }
+}
+
+/// `None` when one command was not watched, or the watches died with an earlier program.
+fn together(each: Vec<Option<Writers>>) -> Option<Writers> {
+    let each: Option<Vec<Writers>> = each.into_iter().collect();
+    each?.into_iter().reduce(|one, other| {
+        let shared = &one.shared | &other.shared;
+        Writers {
+            alone: &(&one.alone | &other.alone) - &shared,
+            shared,
+            has_gaps: one.has_gaps || other.has_gaps,
+        }
+    })
+}

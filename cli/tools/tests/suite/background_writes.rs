@@ -1,0 +1,59 @@
+//! What a background command writes after its call is the session's work, and what the person saves meanwhile is not.
+
+use crate::project::Project;
+use serde_json::json;
+
+/// Its command writes `late` when it is told to go on.
+fn started() -> Project {
+    let project = Project::bare().in_session();
+    for (path, text) in [
+        ("mix.exs", ""),
+        ("late", "0"),
+        ("mine", "0"),
+        (".gitignore", "/go"),
+    ] {
+        project.put(path, text);
+    }
+    assert!(
+        std::process::Command::new("mkfifo")
+            .arg(project.path("go"))
+            .status()
+            .unwrap()
+            .success()
+    );
+    let outcome = project.run(
+        "run_command",
+        json!({"argv": ["sh", "-c", "cat go; echo 1 > late; echo > go"], "background": true}),
+    );
+    assert!(
+        outcome.verdict.is_some_and(|verdict| verdict.warm),
+        "no last check is asked for"
+    );
+    assert!(!project.executor.has_unchecked_work_of("session"));
+    project.put("mine", "1");
+    project.put("go", "");
+    project.text("go");
+    project
+}
+
+fn work(project: &Project) -> Vec<String> {
+    project.executor.base().paths().cloned().collect()
+}
+
+#[test]
+fn a_late_write_needs_a_verdict() {
+    let project = started();
+    assert!(project.executor.has_unchecked_work_of("session"));
+    assert_eq!(work(&project), ["late"]);
+}
+
+#[test]
+fn after_a_crash_all_since_the_last_look_counts() {
+    let mut project = started();
+    project.executor = project
+        .executor
+        .clone()
+        .keeping_commands_in(Default::default());
+    assert!(project.executor.has_unchecked_work_of("session"));
+    assert_eq!(work(&project), ["late", "mine"]);
+}
