@@ -20,13 +20,17 @@ from programs import temporary_folder
 from stage import Stage, staged
 from trial import Report, Trial
 
+# Played unless AIEX_SEED is set. In 295 the sides of a rebase differ in a path dependency, by a file of the same size.
+REGRESSIONS = {295}
+
 
 class Histories(unittest.TestCase):
     def test_verdicts_and_undo_depend_on_the_trees_only(self) -> None:
         first = int(os.environ.get("AIEX_SEED") or 1)
         rounds = int(os.environ.get("AIEX_ROUNDS") or 3)
         jobs = int(os.environ.get("AIEX_JOBS") or os.cpu_count() or 1)
-        histories = [Generator(seed).draw() for seed in range(first, first + rounds)]
+        seeds = set(range(first, first + rounds)) | (set() if os.environ.get("AIEX_SEED") else REGRESSIONS)
+        histories = [Generator(seed).draw() for seed in sorted(seeds)]
 
         with staged(Path(os.environ["AIEX_PROGRAMS"]).resolve()) as stage, ThreadPoolExecutor(jobs) as pool:
             reports = list(pool.map(lambda history: play(stage, history), histories))
@@ -35,7 +39,7 @@ class Histories(unittest.TestCase):
         print_counts("Exit codes", Counter(code for report in reports for code in report.exits))
         wrong = [history.seed for history, report in zip(histories, reports) if report.faults]
         if wrong:
-            self.fail(f"{len(wrong)} of {rounds} are wrong: {wrong}; repeat one with AIEX_SEED={wrong[0]} AIEX_ROUNDS=1")
+            self.fail(f"{len(wrong)} of {len(seeds)} are wrong: {wrong}; repeat one with AIEX_SEED={wrong[0]} AIEX_ROUNDS=1")
 
 
 def play(stage: Stage, history: History) -> Report:

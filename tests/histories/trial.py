@@ -116,7 +116,8 @@ class Trial:
             self.turns_begun += 1
             arguments = ["ask", "--continue", request] if self.ending else ["ask", request]
         if turn.ending is Ending.LIMIT:
-            arguments += ["--max-steps", str(len(calls))]
+            # From the fourth step on, the last one is for a summary.
+            arguments += ["--max-steps", str(len(calls) if len(calls) < 4 else len(calls) + 1)]
         attended = any(call.needs_a_person for call in calls)
         if not attended:
             arguments.append("--yes")

@@ -104,6 +104,7 @@ defmodule Mix.Tasks.Aiex.Serve do
 
   defp dependencies do
     load = fn ->
+      Aiex.StaleSources.mark_local_dependencies()
       Mix.Task.run("loadpaths", [])
       Aiex.StaleSources.check_local_dependencies()
     end

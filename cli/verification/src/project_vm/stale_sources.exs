@@ -5,19 +5,30 @@ defmodule Aiex.StaleSources do
 
   # Has Mix compile those files again. Gives the options that `mix compile` needs beside that.
   def mark do
-    file = Path.join(Mix.Project.build_path(), "aiex.checked.#{Mix.Project.config()[:app]}")
-
-    {since, settings} =
-      case Aiex.Manifest.read(file) do
-        {:ok, settings} -> {File.stat!(file, time: :posix).ctime, settings}
-        {:error, _} -> {0, nil}
-      end
-
+    {file, since, settings} = last_check()
     for {app, root} <- applications(), do: mark(app, root, since)
     {digest, modified} = settings()
     File.mkdir_p!(Path.dirname(file))
     File.write!(file, :erlang.term_to_binary(digest))
     if settings not in [nil, digest] and modified <= since, do: ["--force"], else: []
+  end
+
+  # The same for dependencies by path, which are compiled earlier: when their paths are loaded.
+  def mark_local_dependencies do
+    {_file, since, _settings} = last_check()
+
+    for %{scm: Mix.SCM.Path, app: app, opts: opts} <- Mix.Dep.cached(),
+        !opts[:from_umbrella],
+        do: mark(app, opts[:dest], since)
+  end
+
+  defp last_check do
+    file = Path.join(Mix.Project.build_path(), "aiex.checked.#{Mix.Project.config()[:app]}")
+
+    case Aiex.Manifest.read(file) do
+      {:ok, settings} -> {file, File.stat!(file, time: :posix).ctime, settings}
+      {:error, _} -> {file, 0, nil}
+    end
   end
 
   # Mix touches the source of an external resource that is gone, also when the source went with it.
