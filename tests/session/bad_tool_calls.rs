@@ -172,3 +172,26 @@ fn an_edit_that_breaks_the_code_is_told_and_not_kept_as_good() -> Result<()> {
     world.mix_test(&[])?;
     world.check_whole(&session)
 }
+
+#[test]
+fn a_turn_that_a_command_repairs_does_not_say_that_it_failed() -> Result<()> {
+    let sed = |script| {
+        Step::tool(
+            "run_command",
+            json!({"argv": ["sed", "-i", script, "lib/shop/price.ex"]}),
+        )
+    };
+    let world = World::scripted_shop(Script::of_steps([
+        sed("s/a + b/a + c/"),
+        Step::text("The first answer."),
+        sed("s/a + c/b + a/"),
+        Step::text("Repaired."),
+    ]))?;
+    let ran = world.ask(&["--yes", "swap them"])?;
+    ensure!(
+        ran.expect(0)?.trim() == "Repaired." && ran.stderr.contains("The first answer."),
+        "{}",
+        ran.transcript()
+    );
+    Ok(())
+}

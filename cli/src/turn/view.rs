@@ -28,6 +28,8 @@ pub(crate) struct View<'a> {
     shown: String,
     /// True when the last committed answer is already on the screen.
     answer_printed: bool,
+    /// The answer, until the turn ends or a failed check has the model answer again.
+    held_answer: String,
     /// Calls whose diff the person has just seen and approved.
     previewed: HashSet<String>,
     /// True when the person was told that the session is out of reach.
@@ -47,6 +49,7 @@ impl<'a> View<'a> {
             output,
             shown: String::new(),
             answer_printed: false,
+            held_answer: String::new(),
             previewed: HashSet::new(),
             break_told: false,
             sent: AskOptions::default(),
@@ -429,9 +432,15 @@ impl<'a> View<'a> {
                 None => self.output.result(&format!("\n{text}")),
             };
         }
-        if stop == StopReason::ToolUse && !text.trim().is_empty() {
+        let mut notes = vec![std::mem::take(&mut self.held_answer)];
+        if stop == StopReason::ToolUse {
+            notes.push(text.into_owned());
+        } else {
+            self.held_answer = text.into_owned();
+        }
+        for note in notes.iter().filter(|note| !note.trim().is_empty()) {
             self.output
-                .note(&self.output.side_theme.faint(text.trim_end()));
+                .note(&self.output.side_theme.faint(note.trim_end()));
         }
         Ok(())
     }

@@ -5,7 +5,7 @@
 
 use crate::check_against_project::Doubts;
 use crate::config::{Config, Tools};
-use crate::confirmation::verdict;
+use crate::confirmation::{self, verdict};
 use crate::offline_fallback::{self, speaker};
 use crate::proposed_tests;
 use crate::small_model::{HOW_TO_CHANGE, SmallModel};
@@ -226,11 +226,11 @@ fn objections(answer: &Answer<'_>) -> Vec<Objection> {
     objections
 }
 
-/// The failed rung of the last verdict.
+/// The failed rung of the last verdict, unless a command may have repaired it since.
 fn failing(turn: &Turn) -> Option<String> {
     let mut verdicts = turn.finished_tool_calls.iter().rev().filter_map(verdict);
     let failed = verdicts.next()?.failed_step()?;
-    Some(failed.name.clone())
+    (!confirmation::is_due(turn)).then(|| failed.name.clone())
 }
 
 fn consequences(

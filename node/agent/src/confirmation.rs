@@ -18,16 +18,8 @@ const SOURCES: [&str; 4] = [".ex", ".exs", ".heex", ".eex"];
 
 /// The call that a turn needs before it ends. None while nothing has run since the last change failed.
 pub(crate) fn wanted(turn: &Turn, session: SessionId) -> Option<ToolCallIntent> {
-    let must_pass = turn.task.ask_options().map_or(&[][..], |it| &it.must_pass);
-    let is_inherited = turn
-        .task
-        .ask_options()
-        .is_some_and(|options| options.has_unchecked_work);
-    let open = unconfirmed(&turn.finished_tool_calls).filter(|open| {
-        !open.is_empty()
-            || !must_pass.is_empty()
-            || is_asked_for(&turn.finished_tool_calls, is_inherited)
-    })?;
+    let must_pass = must_pass(turn);
+    let open = paths_due(turn)?;
     let mut arguments = json!({ "paths": open, "confirm": true });
     if !must_pass.is_empty() {
         arguments["must_pass"] = must_pass.into();
@@ -38,6 +30,29 @@ pub(crate) fn wanted(turn: &Turn, session: SessionId) -> Option<ToolCallIntent> 
         name: TOOL.to_owned(),
         arguments: arguments.to_string(),
     })
+}
+
+/// True when the last verdict is outdated: another one follows the answer.
+pub(crate) fn is_due(turn: &Turn) -> bool {
+    paths_due(turn).is_some()
+}
+
+fn paths_due(turn: &Turn) -> Option<BTreeSet<&String>> {
+    let is_inherited = turn
+        .task
+        .ask_options()
+        .is_some_and(|options| options.has_unchecked_work);
+    unconfirmed(&turn.finished_tool_calls).filter(|open| {
+        !open.is_empty()
+            || !must_pass(turn).is_empty()
+            || is_asked_for(&turn.finished_tool_calls, is_inherited)
+    })
+}
+
+fn must_pass(turn: &Turn) -> &[String] {
+    turn.task
+        .ask_options()
+        .map_or(&[], |options| &options.must_pass)
 }
 
 /// Also for work that has no path in this turn: a binary file, a merge, an earlier turn.

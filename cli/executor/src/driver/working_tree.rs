@@ -118,7 +118,7 @@ impl<F: Frontend> Driver<F> {
             // a frontend that is gone fails the next notice, too
             self.frontend
                 .show(Notice::Remark(
-                    "earlier changes of this session have not passed a check",
+                    "earlier changes of this session have not passed a check with the current files",
                 ))
                 .ok();
         }
