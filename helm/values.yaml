@@ -10,6 +10,8 @@ fullnameOverride: ""        # NAME
 replicas: 3
 # The size that the cluster may grow to; fixes the number of shards when it is founded or restored.
 plannedReplicas: 3
+# Copies of each shard, 3 or 5; five bear two failures. 0: as the cluster has it, which is 3 at first.
+shardReplicas: 0
 
 image:
   repository: localhost/aiex

@@ -12,6 +12,7 @@ mod governance;
 #[cfg(test)]
 mod history_builder;
 mod linearizability;
+mod lists;
 mod owners;
 mod process_exits;
 mod publication;
@@ -80,6 +81,7 @@ pub(crate) fn judge(history: &History, terms: &Terms) -> Verdict {
     let findings = [
         ("appends", appends::check(history)),
         ("session heads", session_heads::check(history)),
+        ("lists", lists::check(history)),
         ("tails", event_streams::check(history)),
         ("blobs", blobs::check(history)),
         ("budgets", budgets::check(history)),

@@ -16,6 +16,8 @@ use std::fmt;
 pub(crate) enum Class {
     /// One process dies at once.
     Kill,
+    /// Two die, and stay away until that is noticed.
+    KillTwo,
     /// All processes die at once.
     KillAll,
     /// A process stands still and goes on.
@@ -63,7 +65,7 @@ impl Class {
 
     /// Whether the node that felt it is a new process afterwards.
     pub(crate) fn begins_a_life(self) -> bool {
-        self.costs_a_disk() || matches!(self, Self::Kill | Self::KillAll)
+        self.costs_a_disk() || matches!(self, Self::Kill | Self::KillTwo | Self::KillAll)
     }
 
     /// Whether a process ends of it, some time later.
@@ -81,6 +83,7 @@ impl fmt::Display for Class {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Kill => "kill",
+            Self::KillTwo => "kill of two",
             Self::KillAll => "kill of all",
             Self::Pause => "pause",
             Self::Halves => "partition into halves",

@@ -23,6 +23,7 @@ pub(crate) type Micros = u64;
 pub(crate) enum Record {
     Note(Note),
     HeadRead(HeadRead),
+    Listed(Listed),
     Delivery(Delivery),
     StoredLog(StoredLog),
     Unread(Unread),
@@ -67,6 +68,38 @@ pub(crate) struct HeadRead {
     pub(crate) session: String,
     pub(crate) began_us: Micros,
     pub(crate) ended_us: Micros,
+    pub(crate) head: u64,
+}
+
+/// A node looks for a leader for 10 s, and may be paused meanwhile.
+pub(crate) const LIST_LIMIT: std::time::Duration = std::time::Duration::from_secs(15);
+
+/// One node was asked for all sessions.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Listed {
+    pub(crate) node: usize,
+    pub(crate) began_us: Micros,
+    pub(crate) allows_incomplete: bool,
+    pub(crate) is_after_faults: bool,
+    pub(crate) outcome: ListOutcome,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ListOutcome {
+    Answered {
+        sessions: BTreeMap<String, ListedSession>,
+        missing: Vec<String>,
+    },
+    /// By the node, or because it is dead.
+    Refused(String),
+    /// Within [`LIST_LIMIT`].
+    NoAnswer,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ListedSession {
+    pub(crate) shard: u32,
     pub(crate) head: u64,
 }
 
@@ -237,6 +270,7 @@ pub(crate) struct Bite {
 pub(crate) struct History {
     pub(crate) notes: Vec<Note>,
     pub(crate) head_reads: Vec<HeadRead>,
+    pub(crate) lists: Vec<Listed>,
     pub(crate) deliveries: Vec<Delivery>,
     pub(crate) logs: Vec<StoredLog>,
     pub(crate) unread: Vec<Unread>,
@@ -258,6 +292,7 @@ impl History {
         match record {
             Record::Note(item) => self.notes.push(item),
             Record::HeadRead(item) => self.head_reads.push(item),
+            Record::Listed(item) => self.lists.push(item),
             Record::Delivery(item) => self.deliveries.push(item),
             Record::StoredLog(item) => self.logs.push(item),
             Record::Unread(item) => self.unread.push(item),

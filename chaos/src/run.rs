@@ -181,6 +181,14 @@ impl Run<'_> {
                 crowd.enter(self.runtime, role, visitor, shift);
             }
         }
+        let [_, (crowd, shift)] = &mut crowds;
+        for node in 0..self.cluster.size() {
+            let caller = Caller {
+                address: Cluster::address(node),
+                token: token.to_owned(),
+            };
+            crowd.list(self.runtime, node, caller, shift);
+        }
         let disturbed = self.disturb_by_schedule();
         self.heal()?;
         disturbed?;

@@ -38,6 +38,13 @@ pub(crate) enum Work {
     Publication,
 }
 
+const BEYOND_THREE: &[(Class, usize)] = &[
+    (Class::KillTwo, 3),
+    (Class::Kill, 4),
+    (Class::Pause, 3),
+    (Class::Halves, 1),
+];
+
 /// Every scenario, as `make chaos` runs them.
 pub(crate) const SCENARIOS: &[Scenario] = &[
     Scenario {
@@ -80,6 +87,24 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
             (Class::OneWay, 3),
         ],
         notes: 500,
+        work: Work::Notes,
+    },
+    Scenario {
+        name: "five",
+        about: "five nodes die in pairs, stand still and are cut apart",
+        nodes: 5,
+        seconds: 90,
+        faults: BEYOND_THREE,
+        notes: 300,
+        work: Work::Notes,
+    },
+    Scenario {
+        name: "seven",
+        about: "seven nodes die in pairs, stand still and are cut apart",
+        nodes: 7,
+        seconds: 90,
+        faults: BEYOND_THREE,
+        notes: 300,
         work: Work::Notes,
     },
     Scenario {
@@ -166,9 +191,10 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "short",
         about: "kills, a pause and a partition, brief enough for CI",
-        nodes: 3,
-        seconds: 25,
+        nodes: 5,
+        seconds: 35,
         faults: &[
+            (Class::KillTwo, 1),
             (Class::Kill, 2),
             (Class::Pause, 1),
             (Class::MinorityLeader, 1),

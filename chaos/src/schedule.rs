@@ -69,6 +69,7 @@ type Span = (u64, u64);
 const fn tempo(class: Class) -> (Span, Span) {
     match class {
         Class::Kill => ((200, 1_400), (0, 700)),
+        Class::KillTwo => ((2_000, 3_000), (12_000, 14_000)),
         Class::KillAll => ((800, 2_000), (0, 300)),
         Class::Pause => ((300, 1_500), (500, 3_000)),
         Class::Halves | Class::MinorityLeader | Class::Ring | Class::Bridge | Class::OneWay => {

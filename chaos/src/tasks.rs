@@ -1,7 +1,7 @@
 //! Everything that runs beside the one who makes the faults: the clients, and the ear for Ctrl-C.
 
 use crate::workloads::calls::{self, Caller};
-use crate::workloads::{Shift, Visitor, event_streams, notes, session_heads};
+use crate::workloads::{Shift, Visitor, event_streams, lists, notes, session_heads};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 use tokio::runtime::Runtime;
@@ -38,6 +38,12 @@ impl Crowd {
     pub(crate) fn call(&mut self, runtime: &Runtime, caller: Caller, shift: &Shift) {
         let call = calls::call(caller, shift.clone());
         self.0.spawn_on(call, runtime.handle());
+    }
+
+    /// Lets somebody in who asks one node for lists.
+    pub(crate) fn list(&mut self, runtime: &Runtime, node: usize, caller: Caller, shift: &Shift) {
+        self.0
+            .spawn_on(lists::list(node, caller, shift.clone()), runtime.handle());
     }
 
     /// Waits until everybody has left.

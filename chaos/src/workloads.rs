@@ -4,6 +4,7 @@ pub(crate) mod background_tasks;
 pub(crate) mod calls;
 pub(crate) mod event_streams;
 pub(crate) mod governance;
+pub(crate) mod lists;
 pub(crate) mod notes;
 pub(crate) mod publication;
 pub(crate) mod session_heads;

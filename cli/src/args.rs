@@ -156,7 +156,7 @@ pub(crate) enum Command {
     Undo(Undo),
     /// Rewind a session to an earlier turn
     Rewind(RewindWhat),
-    /// Restore the project's files from a checkpoint
+    /// Restore files from a checkpoint, or a shard's quorum
     Restore(RestoreWhat),
     /// Compare two checkpoints or two sessions
     Compare(CompareWhat),

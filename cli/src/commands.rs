@@ -38,6 +38,7 @@ mod fork_session;
 mod grants;
 mod import_prices;
 mod import_session;
+mod incomplete;
 mod json_replies;
 mod left_turn;
 mod list_audit;
@@ -66,6 +67,7 @@ mod replay_session;
 mod report_compliance;
 mod report_diagnostics;
 mod restore_checkpoint;
+mod restore_quorum;
 mod resume_session;
 mod review_changes;
 mod review_tests;
@@ -156,11 +158,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         }
         Command::Rewind(RewindWhat::Session(args)) => rewind_session::run(invocation, &args),
         Command::Replay(ReplayWhat::Session { file }) => replay_session::run(invocation, &file),
-        Command::Restore(RestoreWhat::Checkpoint {
-            checkpoint,
-            before,
-            change,
-        }) => restore_checkpoint::run(invocation, &checkpoint, before, change),
+        Command::Restore(what) => restore(invocation, what),
         Command::Tag(TagWhat::Checkpoint { checkpoint, tag }) => {
             checkpoints::tag(invocation, &checkpoint, &tag)
         }
@@ -277,6 +275,17 @@ fn create(invocation: &Invocation, what: CreateWhat) -> Result<Exit, Error> {
         CreateWhat::Team(args) => create_team::run(invocation, &args),
         CreateWhat::Hold { name } => erasure::set_hold(invocation, &name, false),
         CreateWhat::Key(args) => create_key::run(invocation, args),
+    }
+}
+
+fn restore(invocation: &Invocation, what: RestoreWhat) -> Result<Exit, Error> {
+    match what {
+        RestoreWhat::Checkpoint {
+            checkpoint,
+            before,
+            change,
+        } => restore_checkpoint::run(invocation, &checkpoint, before, change),
+        RestoreWhat::Quorum { lost, yes } => restore_quorum::run(invocation, &lost, yes),
     }
 }
 

@@ -128,8 +128,17 @@ pub(crate) fn known(events: &[SessionEvent]) -> Vec<(u64, Event)> {
     known.collect()
 }
 
-/// What a person is told when [`waiting`] is not complete.
-pub(crate) const ONLY_NEWEST: &str =
+/// The sessions that concern the caller and have a tool call without an outcome.
+#[derive(Default)]
+pub(crate) struct WaitingSessions {
+    pub(crate) sessions: Vec<SessionSummary>,
+    /// Why shards are left out.
+    pub(crate) missing: Vec<String>,
+    /// What a person is told when an old node's limit may have hidden some.
+    pub(crate) remark: Option<&'static str>,
+}
+
+const ONLY_NEWEST: &str =
     "this node is older than 0.3.0, so only its newest 1,000 sessions were searched for approvals";
 
 /// One page of a list. The second is false when an old node's limit may have hidden some that match.
@@ -145,19 +154,23 @@ pub(crate) async fn find(
     }
 }
 
-/// The sessions that concern the caller and have a tool call without an outcome. The second is as that of [`find`].
-pub(crate) async fn waiting(client: &Client) -> Result<(Vec<SessionSummary>, bool), Error> {
+pub(crate) async fn waiting(client: &Client) -> Result<WaitingSessions, Error> {
     let mut wanted = FindSessionsRequest {
         relation: Relation::Involved.into(),
         only_waiting: true,
+        allow_incomplete: true,
         ..Default::default()
     };
-    let mut sessions = Vec::new();
+    let mut waiting = WaitingSessions::default();
     loop {
         let (page, is_complete) = find(client, wanted.clone()).await?;
-        sessions.extend(page.sessions);
+        waiting.sessions.extend(page.sessions);
+        if waiting.missing.is_empty() {
+            waiting.missing = page.missing;
+        }
+        waiting.remark = (!is_complete).then_some(ONLY_NEWEST);
         if page.next_cursor.is_empty() {
-            return Ok((sessions, is_complete));
+            return Ok(waiting);
         }
         wanted.cursor = page.next_cursor;
     }
@@ -249,6 +262,7 @@ async fn find_among_newest(
         FindSessionsReply {
             sessions,
             next_cursor,
+            missing: Vec::new(),
         },
         is_complete,
     ))

@@ -25,6 +25,8 @@ pub(crate) fn spawn_background_tasks(local: &Arc<LocalNode>, config: &Config) ->
         tasks.spawn(crate::leadership_transfer::defer_elections_while_draining(
             Arc::clone(local),
         ));
+        tasks.spawn(crate::silent_nodes::probe_missed_nodes(Arc::clone(local)));
+        tasks.spawn(crate::removal::fail_if_removed(Arc::clone(local)));
         tasks.spawn(clone_watch::fail_if_cloned(Arc::clone(local)));
         tasks.spawn(disk_maintenance::publish_disk_space(Arc::clone(local)));
         tasks.spawn(placement_loop::run_placement_loop(Arc::clone(local)));

@@ -48,6 +48,17 @@ pub struct BackupLink {
     pub incremental: bool,
     /// What the next increment is asked for with; empty when there can be none.
     pub cursor: Vec<u8>,
+    /// Why shards are left out, one line each.
+    pub missing: Vec<String>,
+}
+
+/// Which backup is wanted.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct BackupScope<'a> {
+    /// For a link of a chain: the cursor that the chain has reached.
+    pub chain: Option<&'a [u8]>,
+    /// Leaves out shards without a quorum, except in the first link of a chain. A later link catches up with them.
+    pub allows_incomplete: bool,
 }
 
 /// How far a chain of backups reaches.
@@ -61,6 +72,14 @@ struct ChainCursor {
     applied: BTreeMap<u16, u64>,
     /// For each shard and holder: the chain has every blob that was there at this mark.
     blobs: BTreeMap<u16, BTreeMap<NodeId, BlobMark>>,
+}
+
+impl ChainCursor {
+    /// `None` for one that is empty, or of another format or cluster.
+    fn of(bytes: &[u8], cluster: [u8; 16]) -> Option<Self> {
+        let (cursor, _) = decode::<Self>(&Bytes::copy_from_slice(bytes))?;
+        (cursor.format == INCREMENT_FORMAT && cursor.cluster == cluster).then_some(cursor)
+    }
 }
 
 /// The head of a part.
@@ -89,6 +108,8 @@ pub(crate) enum BackupPart {
     Changes { group: u16 },
     /// A page of keys that are gone, with empty values.
     Removed,
+    /// This group had no quorum, and is restored empty. Earlier releases refuse such a backup.
+    Missing { group: u16 },
 }
 
 /// Writes parts and hashes what it wrote.
@@ -98,6 +119,26 @@ struct BackupWriter {
 }
 
 impl BackupWriter {
+    fn new(out: mpsc::Sender<Bytes>) -> Self {
+        Self {
+            hasher: blake3::Hasher::new(),
+            out,
+        }
+    }
+
+    async fn put_blobs(
+        &mut self,
+        local: &LocalNode,
+        shard: ShardId,
+        hashes: BTreeSet<[u8; 32]>,
+    ) -> Result<(), Error> {
+        for hash in hashes {
+            let packed = local.packed_blob(shard, BlobHash(hash)).await?;
+            self.put(&BackupPart::Blob { hash }, &packed).await?;
+        }
+        Ok(())
+    }
+
     async fn put(&mut self, part: &BackupPart, value: &[u8]) -> Result<(), Error> {
         let body = encode(part, value);
         let length = (body.len() as u32).to_le_bytes();
@@ -110,26 +151,22 @@ impl BackupWriter {
     }
 }
 
-/// Writes a backup into `out`; with `chain`, a link of the chain that has reached this cursor. `key` names the keys that open
-/// the contents.
+/// Writes a backup into `out`. `key` names the keys that open the contents.
 ///
 /// # Errors
 /// [`Error::Unavailable`] when a group cannot be read or `out` is closed, [`Error::Storage`].
 pub(crate) async fn write(
     local: &Arc<LocalNode>,
     key: String,
-    chain: Option<&[u8]>,
+    scope: BackupScope<'_>,
     out: mpsc::Sender<Bytes>,
 ) -> Result<BackupLink, Error> {
-    let mut writer = BackupWriter {
-        hasher: blake3::Hasher::new(),
-        out,
-    };
+    let mut writer = BackupWriter::new(out);
     let (table, cluster) = (local.table(), *local.cluster.as_bytes());
-    let chain = chain.filter(|_| table.feature_level >= INCREMENTS_LEVEL);
-    let before = chain.and_then(|cursor| decode::<ChainCursor>(&Bytes::copy_from_slice(cursor)));
-    let before = before.map(|(cursor, _)| cursor);
-    let before = before.filter(|it| (it.format, it.cluster) == (INCREMENT_FORMAT, cluster));
+    let chain = scope
+        .chain
+        .filter(|_| table.feature_level >= INCREMENTS_LEVEL);
+    let before = chain.and_then(|cursor| ChainCursor::of(cursor, cluster));
     let (incremental, shards) = (before.is_some(), table.shard_count());
     let mut cursor = before.unwrap_or_default();
     let first = BackupPart::Cluster {
@@ -148,7 +185,18 @@ pub(crate) async fn write(
         writer.put(&BackupPart::Previous { hash }, &[]).await?;
     }
     let mut silent = BTreeSet::new();
+    let mut missing = Vec::new();
+    let may_skip = scope.allows_incomplete && (incremental || scope.chain.is_none());
     for group in [METADATA].into_iter().chain((0..shards).map(GroupId)) {
+        if may_skip && let Err(down) = local.check_quorum(group) {
+            missing.push(down.to_string());
+            if !incremental {
+                writer
+                    .put(&BackupPart::Missing { group: group.0 }, &[])
+                    .await?;
+            }
+            continue;
+        }
         let after = chain.map(|_| cursor.applied.get(&group.0).copied());
         let applied = write_state(local, group, after, &mut writer).await?;
         cursor.applied.insert(group.0, applied);
@@ -160,10 +208,8 @@ pub(crate) async fn write(
         let marks = chain.map(|_| cursor.blobs.entry(group.0).or_default());
         // An increment must not wait for the same node once for each shard; a whole backup takes long enough for it to return.
         silent.retain(|_| incremental);
-        for hash in survey.lacking(marks, &mut silent).await? {
-            let packed = local.packed_blob(shard, BlobHash(hash)).await?;
-            writer.put(&BackupPart::Blob { hash }, &packed).await?;
-        }
+        let hashes = survey.lacking(marks, &mut silent).await?;
+        writer.put_blobs(local, shard, hashes).await?;
     }
     let terms = terms(local).await;
     writer.put(&BackupPart::Terms(terms), &[]).await?;
@@ -174,6 +220,7 @@ pub(crate) async fn write(
     Ok(BackupLink {
         incremental,
         cursor: cursor.unwrap_or_default(),
+        missing,
     })
 }
 
@@ -203,7 +250,7 @@ async fn write_state(
 ) -> Result<u64, Error> {
     let (parts, mut ready) = mpsc::channel(PAGES_WAITING);
     let reading = local.read(group, move |state| {
-        let changed = after.map(|after| state.changed_keys(after));
+        let changed = after.map(|after| state.changed_keys(after)).transpose()?;
         let ChangedKeys { applied, keys } = changed.unwrap_or_default();
         let pages = StatePages { state, parts };
         match keys {
@@ -240,7 +287,7 @@ impl StatePages<'_> {
         self.send(BackupPart::Group { group: group.0 }, Vec::new())?;
         let mut start = Vec::new();
         loop {
-            let pairs = self.state.scan_prefix(&[], &start, PAGE_PAIRS);
+            let pairs = self.state.try_scan(&[], &start, PAGE_PAIRS)?;
             let Some((last, _)) = pairs.last() else {
                 return Ok(());
             };
@@ -254,7 +301,7 @@ impl StatePages<'_> {
         self.send(BackupPart::Changes { group: group.0 }, Vec::new())?;
         for page in keys.chunks(PAGE_PAIRS) {
             let (mut pairs, mut removed) = (Vec::new(), Vec::new());
-            for (key, value) in page.iter().cloned().zip(self.state.get_many(page)) {
+            for (key, value) in page.iter().cloned().zip(self.state.get_many(page)?) {
                 match value {
                     Some(value) => pairs.push((key, value)),
                     None => removed.push((key, Vec::new())),

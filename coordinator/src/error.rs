@@ -20,6 +20,30 @@ pub enum Error {
         /// Why.
         reason: String,
     },
+    /// A majority of the shard's replicas is known not to answer; nothing was written.
+    #[error("shard {} has no quorum: {quorum}", shard.0)]
+    ShardDown {
+        /// Which one.
+        shard: aiex_placement::ShardId,
+        /// Its voters.
+        quorum: aiex_placement::Quorum,
+        /// For how long at least.
+        since: Duration,
+    },
+    /// This node's membership has ended.
+    #[error("node {node} was removed from the cluster, and no longer serves")]
+    Removed {
+        /// This node.
+        node: NodeId,
+    },
+    /// An operator's change is not possible as the cluster stands; nothing was changed.
+    #[error("{reason}")]
+    ChangeRefused {
+        /// Why.
+        reason: String,
+        /// What to do instead.
+        hint: String,
+    },
     /// The entry may or may not take effect. Retry with the same request id.
     #[error(
         "the write may or may not have been applied, because the Raft leader changed; retry with the same request id"
@@ -182,6 +206,14 @@ impl From<aiex_consensus::Error> for Error {
                 reason: stopped.to_string(),
             },
             E::Storage(storage) => storage.into(),
+        }
+    }
+}
+
+impl From<crate::ReadFailed> for Error {
+    fn from(error: crate::ReadFailed) -> Self {
+        Self::Unavailable {
+            reason: error.to_string(),
         }
     }
 }

@@ -25,6 +25,8 @@ pub(crate) struct GroupFactory {
     pub(crate) shard_settings: RaftTiming,
     pub(crate) metadata_settings: RaftTiming,
     pub(crate) failure: DiskFailure,
+    /// Where groups run, whoever asks for their start.
+    pub(crate) runtime: tokio::runtime::Handle,
 }
 
 /// The first failure of this node's log or of a group's state, after which the node must restart.

@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use crate::{
     Error,
-    backup::{self, BackupLink},
+    backup::{self, BackupLink, BackupScope},
     blobs::Blobs,
     leadership_transfer,
     local_node::LocalNode,
@@ -131,9 +131,30 @@ impl Handle {
         let group = group_of(Some(shard));
         match local.leader(group, 0) {
             Leader::Here(_) => Owner::Here,
-            Leader::There(node) => Owner::There(local.remote_leader(group).unwrap_or(node)),
+            Leader::There(node) => Owner::There(node),
             Leader::Unknown => Owner::Unknown,
         }
+    }
+
+    /// Says at once whether `shard` is known to have no quorum.
+    ///
+    /// # Errors
+    /// [`Error::ShardDown`]; [`Error::Unavailable`] when the node is stopping.
+    pub fn check_quorum(&self, shard: ShardId) -> Result<(), Error> {
+        self.local()?.check_quorum(group_of(Some(shard)))
+    }
+
+    /// Returns `limit` as it is for this node's [`crate::RaftTiming::factor`].
+    pub fn stretched(&self, limit: Duration) -> Duration {
+        self.local().map_or(limit, |local| local.stretched(limit))
+    }
+
+    /// Says whether this node still belongs to the cluster.
+    ///
+    /// # Errors
+    /// [`Error::Removed`].
+    pub fn check_member(&self) -> Result<(), Error> {
+        crate::removal::check_member(&self.inner.table.borrow(), self.node_id())
     }
 
     /// Corrects [`Handle::owner`] on a node without a replica of `shard`, which hears of no election. Cancel-safe.
@@ -324,12 +345,13 @@ impl Handle {
     /// Returns the way to the client services of another node, for calls that are relayed there.
     ///
     /// # Errors
-    /// [`Error::Unavailable`] when it is not known where `node` is.
+    /// [`Error::Unavailable`] when it is not known where `node` is, or it is known not to answer.
     pub fn client_channel(&self, node: NodeId) -> Result<ClientChannel, Error> {
         let local = self.local()?;
         let peers = local.peers.as_ref().ok_or_else(|| Error::Unavailable {
             reason: "this node has no peers".to_owned(),
         })?;
+        local.check_answers(node)?;
         Ok(peers.link.client_channel(node)?)
     }
 
@@ -353,7 +375,7 @@ impl Handle {
         out: mpsc::Sender<Bytes>,
     ) -> BoxFuture<'_, Result<(), Error>> {
         Box::pin(async move {
-            backup::write(&self.local()?, key, None, out).await?;
+            backup::write(&self.local()?, key, BackupScope::default(), out).await?;
             Ok(())
         })
     }
@@ -369,7 +391,27 @@ impl Handle {
         cursor: &'a [u8],
         out: mpsc::Sender<Bytes>,
     ) -> BoxFuture<'a, Result<BackupLink, Error>> {
-        Box::pin(async move { backup::write(&self.local()?, key, Some(cursor), out).await })
+        self.back_up_as(
+            key,
+            BackupScope {
+                chain: Some(cursor),
+                allows_incomplete: false,
+            },
+            out,
+        )
+    }
+
+    /// Either of the two, as `scope` says.
+    ///
+    /// # Errors
+    /// As [`Handle::back_up`].
+    pub fn back_up_as<'a>(
+        &'a self,
+        key: String,
+        scope: BackupScope<'a>,
+        out: mpsc::Sender<Bytes>,
+    ) -> BoxFuture<'a, Result<BackupLink, Error>> {
+        Box::pin(async move { backup::write(&self.local()?, key, scope, out).await })
     }
 
     /// Resolves when this node's disk has failed: it can take part in nothing any more, and only a new start heals it.

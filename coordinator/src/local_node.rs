@@ -5,7 +5,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
-        Arc, Mutex, PoisonError, RwLock,
+        Arc, Mutex, OnceLock, PoisonError, RwLock,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -24,6 +24,8 @@ use crate::{
     remote_leaders::RemoteLeaders,
     remote_reads::RemoteReads,
     report::{GroupReport, NodeReport},
+    shard_queries::QueryHandler,
+    silent_nodes::SilentNodes,
 };
 
 /// This node's connections to the others.
@@ -42,6 +44,10 @@ pub(crate) struct LocalNode {
     pub(crate) peers: Option<Peers>,
     pub(crate) views: RemoteReads,
     pub(crate) remote_leaders: RemoteLeaders,
+    pub(crate) silent_nodes: SilentNodes,
+    pub(crate) queries: OnceLock<QueryHandler>,
+    /// Held while a replica is made its shard's only member.
+    pub(crate) restoring: tokio::sync::Mutex<()>,
     pub(crate) blob_status: BlobStatus,
     /// Admission by the limits of the cluster; open reservations keep it alive after the node has stopped.
     pub(crate) quota: Arc<Admission>,
@@ -70,6 +76,9 @@ impl LocalNode {
             group_factory,
             metadata,
             remote_leaders: RemoteLeaders::default(),
+            silent_nodes: SilentNodes::default(),
+            queries: OnceLock::new(),
+            restoring: tokio::sync::Mutex::default(),
             peers,
             views: RemoteReads::default(),
             blob_status: BlobStatus::default(),
@@ -138,6 +147,10 @@ impl LocalNode {
             true => Ok(work()),
             false => blocking(work).await,
         }
+    }
+
+    pub(crate) fn stretched(&self, limit: std::time::Duration) -> std::time::Duration {
+        limit * self.group_factory.shard_settings.factor
     }
 
     /// Records that no change decided on a table before `epoch` is in progress.

@@ -5,7 +5,7 @@
 //! order, so that the oldest answers are forgotten first, by the order of the log and by no clock; `q` what
 //! [`crate::quota`] keeps. Capital letters belong to [`crate::change_records`].
 
-use aiex_consensus::{StateMachine, StateReader, StateTx};
+use aiex_consensus::{ReadFailed, StateMachine, StateReader, StateTx};
 use aiex_placement::PlacementTable;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
@@ -96,7 +96,9 @@ impl StateMachine for MetadataStateMachine {
 }
 
 fn set_table(tx: &mut dyn StateTx, table: &PlacementTable) -> MetadataReply {
-    let epoch = read_table(tx).map(|current| current.epoch);
+    let epoch = read_table(tx)
+        .unwrap_or_default()
+        .map(|current| current.epoch);
     if epoch.unwrap_or(0) + 1 != table.epoch || table.validate().is_err() {
         return MetadataReply::Mismatch(epoch);
     }
@@ -116,7 +118,7 @@ fn register_once(tx: &mut dyn StateTx, registration: &Registration, digest: u64)
             _ => MetadataReply::Conflict,
         };
     }
-    let revision = read_revision(tx) + 1;
+    let revision = read_revision(tx).unwrap_or_default() + 1;
     tx.put(REVISION, &revision.to_be_bytes());
     let answer = register(tx, registration, revision);
     if let Ok(kept) = postcard::to_stdvec(&(digest, &answer)) {
@@ -163,32 +165,39 @@ fn register(tx: &mut dyn StateTx, registration: &Registration, revision: u64) ->
     MetadataReply::Version(revision)
 }
 
-pub(crate) fn read_table(state: &dyn StateReader) -> Option<PlacementTable> {
-    postcard::from_bytes(&state.get(TABLE)?).ok()
+pub(crate) fn read_table(state: &dyn StateReader) -> Result<Option<PlacementTable>, ReadFailed> {
+    Ok(state
+        .try_get(TABLE)?
+        .and_then(|stored| postcard::from_bytes(&stored).ok()))
 }
 
 /// How often the registry was changed.
-pub(crate) fn read_revision(state: &dyn StateReader) -> u64 {
-    let stored = state.get(REVISION).and_then(|v| v.try_into().ok());
-    stored.map_or(0, u64::from_be_bytes)
+pub(crate) fn read_revision(state: &dyn StateReader) -> Result<u64, ReadFailed> {
+    let stored = state.try_get(REVISION)?.and_then(|v| v.try_into().ok());
+    Ok(stored.map_or(0, u64::from_be_bytes))
 }
 
 pub(crate) fn read_entry(
     state: &dyn StateReader,
     namespace: &str,
     key: &[u8],
-) -> Option<RegistryEntry> {
-    let (version, value) = split_entry(&state.get(&entry_key(namespace, key))?)?;
-    Some(RegistryEntry {
+) -> Result<Option<RegistryEntry>, ReadFailed> {
+    let found = state
+        .try_get(&entry_key(namespace, key))?
+        .and_then(|stored| split_entry(&stored));
+    Ok(found.map(|(version, value)| RegistryEntry {
         key: key.to_vec(),
         version,
         value,
-    })
+    }))
 }
 
-pub(crate) fn read_namespace(state: &dyn StateReader, namespace: &str) -> Vec<RegistryEntry> {
+pub(crate) fn read_namespace(
+    state: &dyn StateReader,
+    namespace: &str,
+) -> Result<Vec<RegistryEntry>, ReadFailed> {
     let prefix = entry_key(namespace, &[]);
-    let pairs = state.scan_prefix(&prefix, &[], REGISTRY_ENTRIES_PER_NAMESPACE as usize);
+    let pairs = state.try_scan(&prefix, &[], REGISTRY_ENTRIES_PER_NAMESPACE as usize)?;
     let entry = |(key, stored): (Vec<u8>, Vec<u8>)| {
         let (version, value) = split_entry(&stored)?;
         Some(RegistryEntry {
@@ -197,7 +206,7 @@ pub(crate) fn read_namespace(state: &dyn StateReader, namespace: &str) -> Vec<Re
             value,
         })
     };
-    pairs.into_iter().filter_map(entry).collect()
+    Ok(pairs.into_iter().filter_map(entry).collect())
 }
 
 fn entry_key(namespace: &str, key: &[u8]) -> Vec<u8> {

@@ -50,6 +50,10 @@ pub(crate) enum PeerRequest {
         shard: ShardId,
         since: Option<BlobMark>,
     },
+    /// Has the receiver answer the query that follows from its replica. For nodes of feature level 6.
+    Query { shard: ShardId },
+    /// Makes the receiver the only member of a shard whose majority was removed. For nodes of feature level 6.
+    RestoreQuorum { shard: ShardId },
 }
 
 /// A read of a state that does not change between `Begin` and `End`.
@@ -97,6 +101,8 @@ pub(crate) enum PeerResponse {
         mark: BlobMark,
         hashes: Option<Vec<[u8; 32]>>,
     },
+    /// To any request of a node of feature level 6 that this table has removed.
+    Removed(Box<PlacementTable>),
 }
 
 /// What a node gets that has just joined.
@@ -125,6 +131,9 @@ impl From<Error> for PeerError {
         match error {
             Error::NotLeader { hint } => Self::NotLeader { hint },
             Error::Unavailable { reason } => Self::Unavailable { reason },
+            Error::ShardDown { .. } | Error::Removed { .. } => Self::Unavailable {
+                reason: error.to_string(),
+            },
             Error::OutcomeUnknown => Self::OutcomeUnknown,
             Error::Overloaded { limit } => Self::Overloaded {
                 limit: limit as u64,

@@ -11,6 +11,7 @@ use crate::{
     ClusterKeys, Error,
     local_node::LocalNode,
     peer_protocol::{JoinResponse, PeerError, PeerRequest, PeerResponse, decode, encode},
+    quorum_restore::lead_alone,
 };
 
 /// Most blobs listed in one response.
@@ -41,7 +42,13 @@ impl PeerRequestHandler for PeerRequests {
                     admitted
                         .map(|admitted| (PeerResponse::Admitted(Box::new(admitted)), Bytes::new()))
                 }
-                (Some(from), request) => handle(&local, from, request, value).await,
+                (Some(from), request) => match crate::removal::notice(&local.table(), from) {
+                    Some(notice) => Ok((notice, Bytes::new())),
+                    None => {
+                        local.silent_nodes.heard(from);
+                        handle(&local, from, request, value).await
+                    }
+                },
                 (None, _) => {
                     return Err("the calling node has not been admitted to the cluster".to_owned());
                 }
@@ -120,14 +127,8 @@ async fn handle(
         PeerRequest::ListBlobs { shard, after } => {
             let blobs = Arc::clone(&local.group_factory.blobs);
             let list = move || blobs.list(GroupId(shard.0), after.map(BlobHash), HASHES_PAGE);
-            PeerResponse::Hashes(
-                local
-                    .run_on_disk(list)
-                    .await??
-                    .into_iter()
-                    .map(|hash| hash.0)
-                    .collect(),
-            )
+            let hashes = local.run_on_disk(list).await??;
+            PeerResponse::Hashes(hashes.into_iter().map(|hash| hash.0).collect())
         }
         PeerRequest::DropBlobs { shard, hashes } => {
             let hashes: Vec<_> = hashes.into_iter().map(BlobHash).collect();
@@ -138,6 +139,13 @@ async fn handle(
         PeerRequest::NewBlobs { shard, since } => local.new_blobs(shard, since).await?,
         PeerRequest::HasAllBlobs { shard } => {
             PeerResponse::HasAllBlobs(local.blob_status.has_all(shard))
+        }
+        PeerRequest::Query { shard } => {
+            return Ok((PeerResponse::Done, local.answer_query(shard, value).await?));
+        }
+        PeerRequest::RestoreQuorum { shard } => {
+            lead_alone(local, shard).await?;
+            PeerResponse::Done
         }
         PeerRequest::Report => PeerResponse::Report(Box::new(local.report())),
     };

@@ -24,6 +24,7 @@ use crate::{
     local_node::LocalNode,
     metadata::read_table,
     peer_protocol::{PeerRequest, PeerResponse},
+    replica_count::read_replicas,
     report::NodeReport,
 };
 
@@ -41,7 +42,13 @@ pub(crate) async fn watch_table_changes(local: Arc<LocalNode>) {
     let mut applied = local.metadata.applied();
     loop {
         applied.borrow_and_update();
-        match local.metadata.read_local(read_table).await {
+        match local
+            .metadata
+            .read_local(read_table)
+            .await
+            .map_err(Error::from)
+            .and_then(|read| Ok(read?))
+        {
             Ok(Some(table)) => local.learn_table(table),
             Ok(None) => {}
             Err(error) => tracing::warn!(%error, "could not read the shard placement table"),
@@ -78,7 +85,8 @@ async fn ask_whether_gone(local: &Arc<LocalNode>) {
         .node(local.node)
         .is_some_and(|it| it.state == NodeState::Leaving);
     if is_leaving
-        && let Ok(Ok(Some(newest))) = timeout(TABLE_LIMIT, local.read(METADATA, read_table)).await
+        && let Ok(Ok(Ok(Some(newest)))) =
+            timeout(TABLE_LIMIT, local.read(METADATA, read_table)).await
     {
         local.learn_table(newest);
     }
@@ -133,9 +141,13 @@ pub(crate) async fn replace_predecessors(local: Arc<LocalNode>) {
 
 async fn decide(local: &Arc<LocalNode>) -> Result<(), Error> {
     let reports = local.reports().await;
+    let policy = RebalancePolicy {
+        replicas: local.metadata.read_local(read_replicas).await??,
+        ..RebalancePolicy::default()
+    };
     let table = local.table();
     let observed = observe(local, &reports);
-    match next_placement(&table, &observed, &RebalancePolicy::default()) {
+    match next_placement(&table, &observed, &policy) {
         Some(next) => local.commit_table(next).await.map(|_| ()),
         None => Ok(()),
     }
@@ -232,10 +244,13 @@ impl LocalNode {
             .filter(|n| n.state != NodeState::Tombstoned);
         let asked = present.filter(|n| n.id != self.node).map(|node| async {
             match self
-                .ask(node.id, &PeerRequest::Report, &[], REPORT_LIMIT)
+                .ask_anyway(node.id, &PeerRequest::Report, &[], REPORT_LIMIT)
                 .await
             {
-                Ok((PeerResponse::Report(report), _)) => Some(*report),
+                Ok((PeerResponse::Report(report), _)) => {
+                    self.silent_nodes.heard(node.id);
+                    Some(*report)
+                }
                 _ => None,
             }
         });

@@ -118,7 +118,9 @@ impl Quota {
     /// As [`Handle::read`].
     pub async fn limits(&self) -> Result<Vec<(Vec<u8>, LimitUsage)>, Error> {
         let local = self.handle.local()?;
-        local.read(METADATA, |state| read_usage(state, None)).await
+        Ok(local
+            .read(METADATA, |state| read_usage(state, None))
+            .await??)
     }
 
     /// Returns how the limit of `key` is used, if there is one.
@@ -128,7 +130,7 @@ impl Quota {
     pub async fn usage(&self, key: &[u8]) -> Result<Option<LimitUsage>, Error> {
         let (local, key) = (self.handle.local()?, key.to_vec());
         let read = local.read(METADATA, move |state| read_usage(state, Some(&key)));
-        Ok(read.await?.pop().map(|(_, usage)| usage))
+        Ok(read.await??.pop().map(|(_, usage)| usage))
     }
 
     /// Returns how the limit of `key` is used as this node has it: without asking anybody, and perhaps a moment old.
@@ -140,7 +142,7 @@ impl Quota {
         let read = local
             .metadata
             .read_local(move |state| read_usage(state, Some(&key)));
-        Ok(read.await?.pop().map(|(_, usage)| usage))
+        Ok(read.await??.pop().map(|(_, usage)| usage))
     }
 
     /// The ends of the limited keys that differ from `end` only by the case of ASCII letters.
@@ -257,7 +259,7 @@ async fn change(local: &Arc<LocalNode>, command: LedgerCommand) -> Result<(), Er
     done(propose(local, &command).await?)?;
     let limits = local
         .read(METADATA, |state| read_limits(state, None))
-        .await?;
+        .await??;
     if let Some(limits) = limits {
         local.quota.update_limits(limits);
     }

@@ -28,7 +28,7 @@ impl Handle {
         Box::pin(async move {
             let (namespace, key) = (namespace.to_owned(), key.to_vec());
             let read = move |state: &dyn StateReader| read_entry(state, &namespace, &key);
-            self.local()?.read(METADATA, read).await
+            Ok(self.local()?.read(METADATA, read).await??)
         })
     }
 
@@ -44,7 +44,7 @@ impl Handle {
         Box::pin(async move {
             let (namespace, key) = (namespace.to_owned(), key.to_vec());
             let read = move |state: &dyn StateReader| read_entry(state, &namespace, &key);
-            Ok(self.local()?.metadata.read_local(read).await?)
+            Ok(self.local()?.metadata.read_local(read).await??)
         })
     }
 
@@ -59,7 +59,7 @@ impl Handle {
         Box::pin(async move {
             let namespace = namespace.to_owned();
             let read = move |state: &dyn StateReader| read_namespace(state, &namespace);
-            Ok(self.local()?.metadata.read_local(read).await?)
+            Ok(self.local()?.metadata.read_local(read).await??)
         })
     }
 
@@ -73,7 +73,7 @@ impl Handle {
         loop {
             // Marked as seen before the look: what is applied during the look wakes us again.
             applied.borrow_and_update();
-            let revision = self.local()?.metadata.read_local(read_revision).await?;
+            let revision = self.local()?.metadata.read_local(read_revision).await??;
             if revision != seen {
                 return Ok(revision);
             }
@@ -90,8 +90,8 @@ impl Handle {
     /// As [`Handle::read`].
     pub async fn registry_confirmed(&self) -> Result<u64, Error> {
         let local = self.local()?;
-        let committed = local.read(METADATA, read_revision).await?;
-        let is_here = local.metadata.read_local(read_revision).await? >= committed;
+        let committed = local.read(METADATA, read_revision).await??;
+        let is_here = local.metadata.read_local(read_revision).await?? >= committed;
         is_here
             .then_some(committed)
             .ok_or_else(|| Error::Unavailable {
@@ -110,7 +110,7 @@ impl Handle {
         Box::pin(async move {
             let namespace = namespace.to_owned();
             let read = move |state: &dyn StateReader| read_namespace(state, &namespace);
-            self.local()?.read(METADATA, read).await
+            Ok(self.local()?.read(METADATA, read).await??)
         })
     }
 

@@ -2,7 +2,7 @@
 //!
 //! The table names only the preferred leader, and another one leads for a while after each fault.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -26,6 +26,15 @@ struct Lookup {
 }
 
 impl RemoteLeaders {
+    /// The node that last answered as the leader.
+    pub(crate) fn last(&self, group: GroupId) -> Option<NodeId> {
+        self.with(group, |lookup| lookup.leader)
+    }
+
+    pub(crate) fn remember(&self, group: GroupId, leader: NodeId) {
+        self.with(group, |lookup| lookup.leader = Some(leader));
+    }
+
     fn with<T>(&self, group: GroupId, act: impl FnOnce(&mut Lookup) -> T) -> T {
         let mut lookups = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         act(lookups.entry(group).or_default())
@@ -33,15 +42,6 @@ impl RemoteLeaders {
 }
 
 impl LocalNode {
-    /// What the last lookup found, unless a replica here knows better or that node has lost its own.
-    pub(crate) fn remote_leader(&self, group: GroupId) -> Option<NodeId> {
-        if self.group(group).is_some() {
-            return None;
-        }
-        let found = self.remote_leaders.with(group, |it| it.leader);
-        found.filter(|node| self.candidates(group).contains(node))
-    }
-
     /// Asks all replicas at once, as one may hang. Only the leader gives a read index.
     pub(crate) async fn look_up_leader(&self, group: GroupId) {
         let begin = |it: &mut Lookup| {
@@ -55,12 +55,12 @@ impl LocalNode {
             return;
         }
         let mut answers = FuturesUnordered::new();
-        for node in BTreeSet::from_iter(self.candidates(group)) {
+        for node in self.candidates(group) {
             answers.push(async move { (node, self.remote_read_index(node, group).await) });
         }
         while let Some((node, answer)) = answers.next().await {
             if answer.is_ok() {
-                self.remote_leaders.with(group, |it| it.leader = Some(node));
+                self.remote_leaders.remember(group, node);
                 return;
             }
         }

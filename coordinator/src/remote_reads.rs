@@ -13,9 +13,9 @@ use std::{
     time::Duration,
 };
 
-use aiex_consensus::{ChangedKeys, Group, StateReader};
+use aiex_consensus::{ChangedKeys, Group, ReadFailed, StateReader};
 use aiex_placement::NodeId;
-use aiex_storage::GroupId;
+use aiex_storage::{GroupId, KeyValue};
 use tokio::sync::oneshot;
 
 use crate::{
@@ -92,31 +92,29 @@ impl RemoteReads {
     }
 }
 
-/// Serves reads of one state until the reader is done or gone, or the disk fails, after which an empty result is not sent.
-/// Blocks.
+/// Serves reads of one state until the reader is done or gone, or the disk fails. Blocks.
 fn serve(state: &dyn StateReader, reads: &mpsc::Receiver<QueuedRead>) {
     while let Ok((read, reply)) = reads.recv_timeout(IDLE_TIMEOUT) {
         let answer = match read {
-            StateRead::Get { key } => PeerResponse::Value(state.get(&key)),
+            StateRead::Get { key } => state.try_get(&key).map(PeerResponse::Value),
             StateRead::Scan {
                 prefix,
                 start,
                 limit,
-            } => PeerResponse::Pairs(state.scan_prefix(&prefix, &start, limit as usize)),
-            StateRead::GetMany { keys } => PeerResponse::Values(state.get_many(&keys)),
-            StateRead::ChangedKeys { after } => {
-                let ChangedKeys { applied, keys } = state.changed_keys(after);
-                PeerResponse::ChangedKeys { applied, keys }
-            }
-            StateRead::Begin => PeerResponse::Done,
+            } => state
+                .try_scan(&prefix, &start, limit as usize)
+                .map(PeerResponse::Pairs),
+            StateRead::GetMany { keys } => state.get_many(&keys).map(PeerResponse::Values),
+            StateRead::ChangedKeys { after } => state
+                .changed_keys(after)
+                .map(|ChangedKeys { applied, keys }| PeerResponse::ChangedKeys { applied, keys }),
+            StateRead::Begin => Ok(PeerResponse::Done),
             StateRead::End => {
                 let _ = reply.send(PeerResponse::Done);
                 return;
             }
         };
-        if !state.is_sound() {
-            return;
-        }
+        let Ok(answer) = answer else { return };
         let _ = reply.send(answer);
     }
 }
@@ -162,7 +160,9 @@ impl RemoteState {
     {
         crate::coordinator::blocking(move || {
             let result = read(&self);
-            let _ = self.runtime.block_on(self.request(StateRead::End));
+            if self.failure.get().is_none() {
+                let _ = self.runtime.block_on(self.request(StateRead::End));
+            }
             match self.failure.into_inner() {
                 None => Ok(result),
                 Some(error) => Err(error),
@@ -181,22 +181,26 @@ impl RemoteState {
         answer.map(|(answer, _)| answer)
     }
 
-    fn wait_for<T: Default>(&self, read: StateRead, take: impl Fn(PeerResponse) -> Option<T>) -> T {
+    fn wait_for<T>(
+        &self,
+        read: StateRead,
+        take: impl Fn(PeerResponse) -> Option<T>,
+    ) -> Result<T, ReadFailed> {
         if self.failure.get().is_some() {
-            return T::default();
+            return Err(ReadFailed);
         }
         let answer = self.runtime.block_on(self.request(read));
         let taken =
             answer.and_then(|answer| take(answer).ok_or_else(|| unexpected_response(self.node)));
-        taken.unwrap_or_else(|error| {
+        taken.map_err(|error| {
             let _ = self.failure.set(error);
-            T::default()
+            ReadFailed
         })
     }
 }
 
 impl StateReader for RemoteState {
-    fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
+    fn try_get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, ReadFailed> {
         let read = StateRead::Get { key: key.to_vec() };
         self.wait_for(read, |answer| match answer {
             PeerResponse::Value(value) => Some(value),
@@ -204,7 +208,12 @@ impl StateReader for RemoteState {
         })
     }
 
-    fn scan_prefix(&self, prefix: &[u8], start: &[u8], limit: usize) -> Vec<(Vec<u8>, Vec<u8>)> {
+    fn try_scan(
+        &self,
+        prefix: &[u8],
+        start: &[u8],
+        limit: usize,
+    ) -> Result<Vec<KeyValue>, ReadFailed> {
         let read = StateRead::Scan {
             prefix: prefix.to_vec(),
             start: start.to_vec(),
@@ -216,7 +225,7 @@ impl StateReader for RemoteState {
         })
     }
 
-    fn get_many(&self, keys: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
+    fn get_many(&self, keys: &[Vec<u8>]) -> Result<Vec<Option<Vec<u8>>>, ReadFailed> {
         let read = StateRead::GetMany {
             keys: keys.to_vec(),
         };
@@ -226,7 +235,7 @@ impl StateReader for RemoteState {
         })
     }
 
-    fn changed_keys(&self, after: Option<u64>) -> ChangedKeys {
+    fn changed_keys(&self, after: Option<u64>) -> Result<ChangedKeys, ReadFailed> {
         self.wait_for(StateRead::ChangedKeys { after }, |answer| match answer {
             PeerResponse::ChangedKeys { applied, keys } => Some(ChangedKeys { applied, keys }),
             _ => None,
@@ -238,18 +247,16 @@ impl StateReader for RemoteState {
 mod tests {
     use super::*;
 
-    /// A state whose disk has failed: everything looks like nothing.
+    /// A state whose disk has failed.
     struct Failed;
 
     impl StateReader for Failed {
-        fn get(&self, _: &[u8]) -> Option<Vec<u8>> {
-            None
+        fn try_get(&self, _: &[u8]) -> Result<Option<Vec<u8>>, ReadFailed> {
+            Err(ReadFailed)
         }
-        fn scan_prefix(&self, _: &[u8], _: &[u8], _: usize) -> Vec<(Vec<u8>, Vec<u8>)> {
-            Vec::new()
-        }
-        fn is_sound(&self) -> bool {
-            false
+
+        fn try_scan(&self, _: &[u8], _: &[u8], _: usize) -> Result<Vec<KeyValue>, ReadFailed> {
+            Err(ReadFailed)
         }
     }
 

@@ -238,6 +238,11 @@ fn summarize(file: &Path) -> Result<FileSummary, Error> {
     loop {
         match reader.next()?.0 {
             BackupPart::Previous { hash } => previous = Some(hash),
+            BackupPart::Missing { group } => {
+                tracing::warn!(
+                    "the backup is incomplete: the sessions and audit records of shard {group} are not restored"
+                );
+            }
             BackupPart::Group { group } => whole_groups.push(group),
             BackupPart::End { hash } => {
                 return Ok(FileSummary {

@@ -50,36 +50,72 @@ enum ReadSource {
     There(RemoteState),
 }
 
-/// Retries with backoff, until the timeout.
-struct RetrySchedule {
+/// The attempts of one request to reach the leader, with backoff, until the timeout.
+pub(crate) struct LeaderSearch<'l> {
+    local: &'l LocalNode,
+    group: GroupId,
     until: Instant,
     pause: Duration,
+    attempts: usize,
+    hint: Option<NodeId>,
     hints: usize,
+    asked: Option<NodeId>,
 }
 
-impl RetrySchedule {
-    fn begin() -> Self {
+impl<'l> LeaderSearch<'l> {
+    pub(crate) fn begin(local: &'l LocalNode, group: GroupId) -> Self {
         Self {
-            until: Instant::now() + ROUTE_TIMEOUT,
+            local,
+            group,
+            until: Instant::now() + local.stretched(ROUTE_TIMEOUT),
             pause: RETRY_PAUSE.0,
+            attempts: 0,
+            hint: None,
             hints: 0,
+            asked: None,
         }
     }
 
-    /// Returns true if the next attempt may go at once where the last answer pointed.
-    fn follow(&mut self) -> bool {
-        self.hints += 1;
-        !self.hints.is_multiple_of(HINTS_IN_A_ROW)
+    /// Whom to ask now. Fails as soon as the shard is known to have no quorum.
+    pub(crate) fn next(&mut self) -> Result<Leader, Error> {
+        self.local.check_quorum(self.group)?;
+        let leader = match self.hint.take() {
+            Some(node) if node != self.local.node => Leader::There(node),
+            _ => self.local.leader(self.group, self.attempts),
+        };
+        self.attempts += 1;
+        self.asked = match leader {
+            Leader::There(node) => Some(node),
+            Leader::Here(_) | Leader::Unknown => None,
+        };
+        Ok(leader)
     }
 
-    /// Waits before the next attempt; returns false when there is no time for one.
-    async fn again(&mut self) -> bool {
-        if Instant::now() + self.pause >= self.until {
-            return false;
+    /// Waits for the next attempt, or gives the error back when there is none.
+    pub(crate) async fn failed(&mut self, error: Error) -> Result<(), Error> {
+        if let Error::NotLeader { hint: Some(node) } = error {
+            self.hints += 1;
+            if !self.hints.is_multiple_of(HINTS_IN_A_ROW) {
+                self.hint = Some(node);
+                return Ok(());
+            }
+        }
+        if self.local.peers.is_none()
+            || matches!(error, Error::Removed { .. })
+            || Instant::now() + self.pause >= self.until
+        {
+            return Err(error);
         }
         tokio::time::sleep(self.pause).await;
         self.pause = (self.pause * 2).min(RETRY_PAUSE.1);
-        true
+        Ok(())
+    }
+
+    /// Later requests, and relayed calls, begin with the node that answered.
+    fn succeeded(&self) {
+        if let Some(node) = self.asked {
+            self.local.remote_leaders.remember(self.group, node);
+        }
     }
 }
 
@@ -94,7 +130,7 @@ impl LocalNode {
     pub(crate) fn leader(&self, group: GroupId, attempt: usize) -> Leader {
         if let Some(here) = self.group(group) {
             let leader = here.leadership().borrow().leader;
-            match leader {
+            match leader.filter(|node| !self.is_silent(*node)) {
                 Some(node) if node != self.node => return Leader::There(node),
                 Some(_) => return Leader::Here(here),
                 // Nobody else could lead it, and the group itself says best what is wrong.
@@ -113,22 +149,36 @@ impl LocalNode {
         }
     }
 
-    /// Other nodes that may lead `group`, the likeliest first.
+    /// Other nodes that may lead `group` and are not known to be silent, the likeliest first.
     pub(crate) fn candidates(&self, group: GroupId) -> Vec<NodeId> {
         let table = self.table();
-        let mut nodes: Vec<NodeId> = match table.shard(ShardId(group.0)) {
-            Some(entry) => {
-                let preferred = entry.preferred_leader.into_iter();
-                preferred.chain(entry.holders.iter().copied()).collect()
-            }
-            None => table.nodes().iter().map(|node| node.id).collect(),
+        let entry = table.shard(ShardId(group.0));
+        let preferred = entry.and_then(|entry| entry.preferred_leader);
+        let may_lead = |node: &NodeId| {
+            Some(*node) == preferred || entry.is_none_or(|entry| entry.holders.contains(node))
         };
-        nodes.retain(|node| *node != self.node);
+        let mut nodes = Vec::from_iter(table.nodes().iter().map(|node| node.id).filter(may_lead));
+        nodes.retain(|node| {
+            *node != self.node && !table.is_removed(*node) && !self.is_silent(*node)
+        });
+        let last = self.remote_leaders.last(group);
+        nodes.sort_by_key(|node| (Some(*node) != last, Some(*node) != preferred));
         nodes
     }
 
-    /// Sends a request to `node` and decodes the response.
-    pub(crate) fn ask<'a>(
+    /// Sends a request to `node` and decodes the response. Fails at once for a node that is known to be silent.
+    pub(crate) async fn ask(
+        &self,
+        node: NodeId,
+        request: &PeerRequest,
+        value: &[u8],
+        limit: Duration,
+    ) -> Result<(PeerResponse, Bytes), Error> {
+        self.check_answers(node)?;
+        self.ask_anyway(node, request, value, limit).await
+    }
+
+    pub(crate) fn ask_anyway<'a>(
         &'a self,
         node: NodeId,
         request: &'a PeerRequest,
@@ -140,9 +190,13 @@ impl LocalNode {
                 reason: "this node has no peers".to_owned(),
             })?;
             let message = encode(request, value);
-            let answer = peers.link.ask(node, message, limit).await?;
+            let answer = peers.link.ask(node, message, self.stretched(limit)).await?;
             match decode(&answer) {
                 Some((PeerResponse::Refused(refusal), _)) => Err(refusal.into()),
+                Some((PeerResponse::Removed(table), _)) => {
+                    self.learn_table(*table);
+                    Err(Error::Removed { node: self.node })
+                }
                 Some(answer) => Ok(answer),
                 None => Err(unexpected_response(node)),
             }
@@ -156,14 +210,9 @@ impl LocalNode {
         entry: Bytes,
     ) -> BoxFuture<'_, Result<Bytes, Error>> {
         Box::pin(async move {
-            let mut retries = RetrySchedule::begin();
-            let mut hint = None;
-            for attempt in 0.. {
-                let leader = match hint.take() {
-                    Some(node) if node != self.node => Leader::There(node),
-                    _ => self.leader(group, attempt),
-                };
-                let proposed = match leader {
+            let mut search = LeaderSearch::begin(self, group);
+            loop {
+                let proposed = match search.next()? {
                     Leader::Here(here) => here.propose(entry.clone()).await.map_err(Error::from),
                     Leader::There(node) => {
                         let request = PeerRequest::Propose { group: group.0 };
@@ -174,18 +223,10 @@ impl LocalNode {
                     Leader::Unknown => Err(no_leader()),
                 };
                 match proposed {
-                    Err(Error::NotLeader { hint: Some(node) }) if retries.follow() => {
-                        hint = Some(node);
-                    }
-                    Err(error) if is_transient(&error) && self.peers.is_some() => {
-                        if !retries.again().await {
-                            return Err(error);
-                        }
-                    }
-                    done => return done,
+                    Err(error) if is_transient(&error) => search.failed(error).await?,
+                    done => return done.inspect(|_| search.succeeded()),
                 }
             }
-            Err(no_leader())
         })
     }
 
@@ -220,26 +261,13 @@ impl LocalNode {
         group: GroupId,
     ) -> BoxFuture<'_, Result<ReadSource, Error>> {
         Box::pin(async move {
-            let mut retries = RetrySchedule::begin();
-            let mut hint = None;
-            for attempt in 0.. {
-                let leader = match hint.take() {
-                    Some(node) if node != self.node => Leader::There(node),
-                    _ => self.leader(group, attempt),
-                };
-                match self.read_source(group, leader).await {
-                    Ok(source) => return Ok(source),
-                    Err(Error::NotLeader { hint: Some(node) }) if retries.follow() => {
-                        hint = Some(node);
-                    }
-                    Err(error) => {
-                        if self.peers.is_none() || !retries.again().await {
-                            return Err(error);
-                        }
-                    }
+            let mut search = LeaderSearch::begin(self, group);
+            loop {
+                match self.read_source(group, search.next()?).await {
+                    Err(error) => search.failed(error).await?,
+                    found => return found.inspect(|_| search.succeeded()),
                 }
             }
-            Err(no_leader())
         })
     }
 
@@ -262,7 +290,7 @@ impl LocalNode {
             } else {
                 RESPONSE_TIMEOUT
             };
-            if let Ok(Ok(_)) = tokio::time::timeout(limit, caught_up).await {
+            if let Ok(Ok(_)) = tokio::time::timeout(self.stretched(limit), caught_up).await {
                 return Ok(ReadSource::Here(here));
             }
         }
@@ -296,7 +324,7 @@ pub(crate) fn unexpected_response(node: NodeId) -> Error {
     }
 }
 
-fn no_leader() -> Error {
+pub(crate) fn no_leader() -> Error {
     Error::Unavailable {
         reason: "it has no leader now".to_owned(),
     }

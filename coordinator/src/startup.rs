@@ -42,7 +42,9 @@ pub(crate) use peer_port::PeerPort;
 pub const FOUNDER: NodeId = NodeId(1);
 /// The newest kind of entry and request that this program knows. Raised by the first change of a release
 /// that older ones cannot read, and never by two: the next two releases must get into a cluster of this one.
-pub const FEATURE_LEVEL: u32 = 5;
+pub const FEATURE_LEVEL: u32 = 6;
+/// From this feature level on, nodes answer queries, keep removed nodes out, and follow the count of replicas.
+pub const LARGER_CLUSTER_LEVEL: u32 = 6;
 /// From this feature level on, every node authenticates its gossip, is named by its certificate and applies records of changes.
 pub const SECURITY_LEVEL: u32 = 3;
 /// Longest that a founder waits for the groups that it has just made.
@@ -170,7 +172,7 @@ impl<'a> Startup<'a> {
         let founds = (node == FOUNDER).then(|| first_voter.clone());
         let others = link.as_ref().map(|(link, _)| link);
         let metadata = group_factory.start(METADATA, node, others, founds).await?;
-        let stored = metadata.read_local(read_table).await?;
+        let stored = metadata.read_local(read_table).await??;
         let is_new = stored.is_none() && node == FOUNDER;
         let table = match stored {
             Some(table) => table,
@@ -273,6 +275,7 @@ impl<'a> Startup<'a> {
             shard_settings: self.config.shard_settings,
             metadata_settings: self.config.metadata_settings,
             failure,
+            runtime: tokio::runtime::Handle::current(),
         }
     }
 
@@ -313,7 +316,7 @@ impl<'a> Startup<'a> {
             zone: self.facts.zone.clone(),
             version: self.facts.version.clone(),
             storage_epoch: data.marker.storage_epoch,
-            timing: Timing::default(),
+            timing: Timing::default().stretched(self.config.shard_settings.factor),
         };
         let resolver = Arc::new(Members(tables.clone()));
         let rim = match self.config.simulated.clone() {
@@ -367,6 +370,7 @@ impl<'a> Startup<'a> {
 
 /// Starts the replicas that belong here; `bootstrap` makes the groups, which happens once in the life of a cluster.
 async fn start_shards(local: &LocalNode, bootstrap: Option<Bootstrap>) -> Result<(), Error> {
+    crate::removal::check_at_start(local).await?;
     let table = local.table();
     let here = table.shards().filter(|(_, entry)| {
         entry.replicas.contains(&local.node) || entry.holders.contains(&local.node)

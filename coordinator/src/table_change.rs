@@ -26,7 +26,7 @@ impl LocalNode {
         change: impl Fn(&PlacementTable) -> Result<T, aiex_placement::Error>,
     ) -> Result<T, Error> {
         for _ in 0..ATTEMPTS {
-            let table = self.read(METADATA, read_table).await?;
+            let table = self.read(METADATA, read_table).await??;
             let table = table.ok_or_else(|| Error::Unavailable {
                 reason: "the cluster has no shard placement table yet".to_owned(),
             })?;

@@ -26,3 +26,11 @@ pub(crate) fn spawn_remaining_copies(rest: impl Future<Output = ()> + Send + 'st
 pub(crate) fn spawn_failure_watch(watch: impl Future<Output = ()> + Send + 'static) {
     tokio::spawn(watch);
 }
+
+/// Stops a replica and starts it again. Owner: Raft's runtime. Ends: when the replica is ready, or at its time limit.
+pub(crate) fn spawn_replica_restart<T: Send + 'static>(
+    runtime: &tokio::runtime::Handle,
+    restart: impl Future<Output = T> + Send + 'static,
+) -> tokio::task::JoinHandle<T> {
+    runtime.spawn(restart)
+}

@@ -74,6 +74,9 @@ spec:
             - {name: AIEX__NODE__CLIENT_ADVERTISE, value: "$(POD_NAME).{{ $domain }}:7400"}
             - {name: AIEX__NODE__PLANNED_NODES, value: {{ quote .Values.plannedReplicas }}}
             - {name: AIEX__NODE__SHUTDOWN_GRACE_MS, value: {{ mul $rollout.graceSeconds 1000 | quote }}}
+            {{- with .Values.shardReplicas }}
+            - {name: AIEX__CLUSTER__REPLICAS, value: {{ quote . }}}
+            {{- end }}
             - {name: AIEX__CLUSTER__PEER_ADDRESS, value: "0.0.0.0:7401"}
             - {name: AIEX__CLUSTER__PEER_ADVERTISE, value: "$(POD_NAME).{{ $domain }}:7401"}
             - {name: AIEX__CLUSTER__GOSSIP_ADDRESS, value: "$(POD_IP):7402"}

@@ -131,7 +131,7 @@ impl App {
         });
         tasks::keep_books(&services);
         tasks::keep_token_calibration(&services, layout.token_calibration);
-        tasks::follow_cluster_secret(&services, shared);
+        tasks::follow_cluster_settings(&services, shared, config.cluster.replicas);
         let app = Self::serve(services, coordinator, ports, telemetry, &config.node)?;
         match is_whole {
             true => app.services.readiness.set(Life::Ready),
@@ -305,6 +305,8 @@ async fn start_coordinator(
     env!("CARGO_PKG_VERSION").clone_into(&mut settings.version);
     settings.zone.clone_from(&config.cluster.zone);
     settings.restore = restore;
+    settings.shard_settings.factor = config.cluster.timeout_factor;
+    settings.metadata_settings.factor = config.cluster.timeout_factor;
     settings.peers = shared
         .map(|shared| peer_settings::peer_settings(&config.cluster, shared, master_keys))
         .transpose()?;

@@ -99,6 +99,10 @@ pub(crate) struct ClusterConfig {
     pub(crate) kms_socket: Option<PathBuf>,
     /// How long a node without a quorum believes its own copy of tokens and policy.
     pub(crate) isolation_ms_max: u64,
+    /// Replicas of each shard, set for the whole cluster when this node starts; absent: as the cluster has it.
+    pub(crate) replicas: Option<usize>,
+    /// Multiplies the time-outs between nodes, for slow machines.
+    pub(crate) timeout_factor: u32,
 }
 
 impl Default for ClusterConfig {
@@ -117,7 +121,34 @@ impl Default for ClusterConfig {
             zone: String::new(),
             kms_socket: None,
             isolation_ms_max: 600_000,
+            replicas: None,
+            timeout_factor: 1,
         }
+    }
+}
+
+impl ClusterConfig {
+    const TIMEOUT_FACTOR_MAX: u32 = 20;
+
+    fn check_numbers(&self) -> Result<(), ConfigError> {
+        let message = if let Some(count) = self
+            .replicas
+            .filter(|count| !aiex_coordinator::REPLICA_COUNTS.contains(count))
+        {
+            format!("cluster.replicas = {count} is neither 3 nor 5")
+        } else if !(1..=Self::TIMEOUT_FACTOR_MAX).contains(&self.timeout_factor) {
+            format!(
+                "cluster.timeout_factor = {} is not between 1 and {}",
+                self.timeout_factor,
+                Self::TIMEOUT_FACTOR_MAX
+            )
+        } else {
+            return Ok(());
+        };
+        Err(ConfigError {
+            message,
+            hint: "see docs/configuration.md".to_owned(),
+        })
     }
 }
 
@@ -171,6 +202,7 @@ impl Config {
             message,
             hint: "see docs/configuration.md".to_owned(),
         })?;
+        self.cluster.check_numbers()?;
         if !(1..=50).contains(&self.node.planned_nodes) {
             return Err(ConfigError {
                 message: format!(

@@ -67,6 +67,7 @@ pub(crate) async fn open(
             .load_or_create()
             .context("could not load the master key")?;
         let journal = Arc::new(SessionStore::new(handle.clone(), Arc::new(master)));
+        journal.serve_lists();
         for staged in master_keys
             .staged()
             .context("could not load the new master key of an unfinished rotation")?

@@ -8,7 +8,7 @@ pub(crate) fn needs_operator(error: &anyhow::Error) -> bool {
     use aiex_coordinator::Error as E;
     matches!(
         error.downcast_ref(),
-        Some(E::ClusterExists { .. } | E::Cloned { .. })
+        Some(E::ClusterExists { .. } | E::Cloned { .. } | E::Removed { .. })
     ) || is_bad_certificate(error)
 }
 
@@ -55,7 +55,7 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
         Some(E::ClusterExists { .. }) => {
             return "check --data-dir. After a lost disk, add --join with a member's peer address, or --restore a backup. For a new cluster, stop the old nodes and move the token file away";
         }
-        Some(E::Cloned { .. }) => {
+        Some(E::Cloned { .. } | E::Removed { .. }) => {
             return "give this node an empty data directory and --join; it then gets its own id";
         }
         Some(E::DataDirectory(aiex_coordinator::StorageError::Format { .. })) => {

@@ -195,8 +195,35 @@ pub(crate) fn keep_token_calibration(services: &Arc<Services>, file: std::path::
         ));
 }
 
+/// Starts what carries `[cluster]` into the running cluster.
+pub(crate) fn follow_cluster_settings(
+    services: &Services,
+    secrets: Option<ClusterSecretWatch>,
+    replicas: Option<usize>,
+) {
+    follow_cluster_secret(services, secrets);
+    if let Some(count) = replicas {
+        set_replicas(services, count);
+    }
+}
+
+/// Applies `cluster.replicas`. Owner: the services. Ends: when the cluster has taken it, or with the node.
+fn set_replicas(services: &Services, count: usize) {
+    const RETRY_AFTER: Duration = Duration::from_secs(30);
+    let cluster = services.coordinator.clone();
+    let setting = async move {
+        while let Err(error) = cluster.set_replicas(count).await {
+            tracing::warn!(%error, "cluster.replicas is not in force yet; retrying");
+            tokio::time::sleep(RETRY_AFTER).await;
+        }
+    };
+    services
+        .tracker
+        .spawn(services.stopping.clone().run_until_cancelled_owned(setting));
+}
+
 /// Takes a new secret of the cluster from its file. Owner: the services. Ends: with the node.
-pub(crate) fn follow_cluster_secret(services: &Services, secrets: Option<ClusterSecretWatch>) {
+fn follow_cluster_secret(services: &Services, secrets: Option<ClusterSecretWatch>) {
     if let Some(secrets) = secrets {
         let following = secrets.follow(Arc::clone(&services.security.trail));
         services.tracker.spawn(

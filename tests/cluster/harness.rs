@@ -1,5 +1,6 @@
 //! A cluster, a project of one file, and a user who can go to any node.
 
+use aiex_client::{Client, Endpoints, Token};
 use aiex_tests::{Cluster, CommandLine, Node, Ran, binary, wait_until};
 use anyhow::{Context, Result};
 use serde_json::Value;
@@ -30,13 +31,55 @@ impl World {
     }
 
     pub(crate) fn started_as(program: &Path, nodes: usize) -> Result<Self> {
+        Self::configured(program, nodes, None)
+    }
+
+    /// Five nodes at rest, with three replicas of each shard.
+    pub(crate) fn of_five(config: Option<&str>) -> Result<Self> {
+        let world = Self::configured(&binary("aiex-node")?, 5, config)?;
+        world.wait_until_placed(0, 3)?;
+        Ok(world)
+    }
+
+    /// Waits until each shard has so many replicas, and each member holds some.
+    pub(crate) fn wait_until_placed(&self, asked: usize, replicas: u64) -> Result<()> {
+        let mut cluster = Value::Null;
+        let waited = wait_until("the replicas are placed", SETTLED_WITHIN, || {
+            cluster = self.document(asked, &["show", "cluster"])?;
+            let members = cluster["nodes"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter(|node| node["state"] != "gone");
+            let held = Vec::from_iter(members.filter_map(|node| node["shards_total"].as_u64()));
+            Ok(cluster["health"] == "healthy"
+                && cluster["shards_moving"] == Value::Array(Vec::new())
+                && !held.contains(&0)
+                && cluster["shards_total"]
+                    .as_u64()
+                    .map(|shards| shards * replicas)
+                    == Some(held.iter().sum()))
+        });
+        waited.with_context(|| format!("{cluster:#}"))
+    }
+
+    /// A program's client of these endpoints.
+    pub(crate) async fn client(&self, endpoints: &str) -> Result<Client> {
+        Ok(Client::connect(
+            Endpoints::parse(endpoints)?,
+            Token::new(self.cluster.token())?,
+        )
+        .await?)
+    }
+
+    fn configured(program: &Path, nodes: usize, config: Option<&str>) -> Result<Self> {
         let home = tempfile::tempdir()?;
         let project = home.path().join("shop/lib");
         std::fs::create_dir_all(&project)?;
         std::fs::write(home.path().join("shop/.aiex.toml"), "")?;
         let source = "defmodule Shop.Price do\n  def net(gross), do: gross / 1.19\nend\n";
         std::fs::write(project.join("price.ex"), source)?;
-        let cluster = Cluster::start_as(program, home.path(), nodes, None)?;
+        let cluster = Cluster::start_as(program, home.path(), nodes, config)?;
         Ok(Self { cluster, home })
     }
 

@@ -18,7 +18,7 @@ const WRITERS: usize = 48;
 const NOTES_EACH: usize = 20;
 const WITHIN: Duration = Duration::from_secs(60);
 
-async fn connect(endpoints: &str, token: &str) -> Result<(Client, Vec<String>)> {
+pub(super) async fn connect(endpoints: &str, token: &str) -> Result<(Client, Vec<String>)> {
     let client = Client::connect(Endpoints::parse(endpoints)?, Token::new(token)?).await?;
     let create = |nth| {
         client.create(CreateSessionRequest {
@@ -31,7 +31,7 @@ async fn connect(endpoints: &str, token: &str) -> Result<(Client, Vec<String>)> 
     Ok((client, made.into_iter().map(|it| it.session_id).collect()))
 }
 
-fn note(session: &str, name: &str) -> AddNoteRequest {
+pub(super) fn note(session: &str, name: &str) -> AddNoteRequest {
     AddNoteRequest {
         session_id: session.to_owned(),
         request_id: name.to_owned(),
@@ -41,7 +41,7 @@ fn note(session: &str, name: &str) -> AddNoteRequest {
 }
 
 /// As a program that must not lose a note.
-async fn insist(client: &Client, note: AddNoteRequest) -> Result<AddNoteReply, Error> {
+pub(super) async fn insist(client: &Client, note: AddNoteRequest) -> Result<AddNoteReply, Error> {
     for _ in 0..10 {
         match client.add_note(note.clone()).await {
             Err(error) if error.retryable => {}

@@ -34,14 +34,14 @@ def disk_of(claim: str) -> Path:
     return STATE / "volumes" / run(f"kubectl get pvc {claim} -o jsonpath={{.spec.volumeName}}")
 
 
-def wait_until_whole(nodes: int = 3) -> None:
+def wait_until_whole(nodes: int = 3, copies: int = 3) -> None:
     def is_whole() -> bool:
         cluster = json.loads(attempt("aiex show cluster --json").stdout)
         held = [node["shards_total"] for node in cluster.get("nodes", []) if node["state"] == "up"]
-        has_all = len(held) == nodes and all(held) and sum(held) == 3 * cluster["shards_total"]
+        has_all = len(held) == nodes and all(held) and sum(held) == copies * cluster["shards_total"]
         return has_all and cluster["health"] == "healthy" and not cluster["shards_moving"]
 
-    wait_until(f"{nodes} nodes hold three copies of every shard", is_whole)
+    wait_until(f"{nodes} nodes hold {copies} copies of every shard", is_whole)
 
 
 def new_session() -> str:

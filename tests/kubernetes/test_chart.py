@@ -94,6 +94,11 @@ class Chart(TestCase):
         job = run("helm template aiex helm -s templates/restore.yaml --set restore=latest,backup.claim=a,plannedReplicas=8")
         self.assertIn('AIEX__NODE__PLANNED_NODES, value: "8"', job)
 
+    def test_the_number_of_copies_is_passed_only_when_it_is_set(self) -> None:
+        self.assertNotIn("AIEX__CLUSTER__REPLICAS", run("helm template aiex helm"))
+        self.assertIn('AIEX__CLUSTER__REPLICAS, value: "5"', run("helm template aiex helm --set replicas=5,shardReplicas=5"))
+        refused("helm template aiex helm --set shardReplicas=4", "shardReplicas")
+
     def test_the_plain_manifests_are_what_the_chart_renders(self) -> None:
         self.assertEqual(run("packaging/manifests"), (ROOT / "k8s/aiex.yaml").read_text(), "run: make fix")
 

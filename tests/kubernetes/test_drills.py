@@ -216,6 +216,9 @@ class Drills(TestCase):
         with unnoticed("3 to 5 to 3"):
             manual("runbooks/scale", "Grow")
             wait_until_whole(5)
+            for copies in (5, 3):
+                manual("runbooks/scale", "Bear two failures", COPIES=str(copies))
+                wait_until_whole(5, copies)
             manual("runbooks/scale", "Shrink")
 
     def test_tls_with_a_renewed_certificate(self) -> None:

@@ -181,6 +181,7 @@ const DOORS: &[(&str, &[&str])] = &[
             "aiex-consensus",
             "aiex-proto",
             "aiex-bench",
+            "aiex-chaos",
             "aiex-tests",
         ],
     ),

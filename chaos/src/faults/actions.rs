@@ -38,6 +38,7 @@ pub(crate) fn means(class: Class, nodes: usize, victim: usize, random: &mut Rand
     let mut shape = |shape| drops(cuts(shape, nodes, victim, random), Traffic::All, 100);
     match class {
         Class::Kill => Means::Kill(vec![victim]),
+        Class::KillTwo => Means::Kill(vec![victim, (victim + 1 + random.index(nodes - 1)) % nodes]),
         Class::KillAll => Means::Kill(all),
         Class::Pause => Means::Pause(victim),
         Class::Halves => shape(Shape::Halves),

@@ -3,8 +3,7 @@
 use crate::client::Client;
 use crate::retry::Backoff;
 use crate::{Error, Token};
-use aiex_proto::code::{CODE_HEADER, ErrorCode, RETRY_AFTER_HEADER};
-use std::any::type_name;
+use aiex_proto::code::{CODE_HEADER, RETRY_AFTER_HEADER, RUNNING_TURN_HEADER};
 use std::time::Duration;
 use tokio::time::Instant;
 use tonic::transport::Channel;
@@ -41,23 +40,6 @@ struct FailedTry {
     is_refusal: bool,
     /// What an overloaded node said.
     retry_after_ms: Option<u64>,
-}
-
-impl FailedTry {
-    /// Counts as overload, so that it is repeated only within the budget.
-    fn never_sent(timeout_ms: u64) -> Self {
-        Self {
-            error: Error::new(
-                ErrorCode::Unavailable,
-                format!(
-                    "the call waited {timeout_ms} ms behind others of this client, and was not sent"
-                ),
-                "make fewer calls at once; if it persists, see docs/runbooks/overloaded.md",
-            ),
-            is_refusal: true,
-            retry_after_ms: Some(0),
-        }
-    }
 }
 
 impl From<Error> for FailedTry {
@@ -125,8 +107,7 @@ impl Client {
         M: Clone,
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
-        self.call(CallMode::Idempotent, type_name::<M>(), message, call)
-            .await
+        self.call(CallMode::Idempotent, message, call).await
     }
 
     /// Runs a call that copies a session, once.
@@ -135,16 +116,14 @@ impl Client {
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
         let (ids, timeout_ms) = (self.call_ids(), self.timeout_ms(CallMode::Copying));
-        self.attempt(type_name::<M>(), &ids, timeout_ms, message, &call)
+        self.attempt(&ids, timeout_ms, message, &call)
             .await
             .map_err(|it| it.error)
     }
 
-    /// Calls of one `kind` share a place in the [queue](crate::call_queue).
     pub(crate) async fn call<M, R, F>(
         &self,
         mode: CallMode,
-        kind: &'static str,
         message: M,
         call: F,
     ) -> Result<R, Error>
@@ -155,10 +134,7 @@ impl Client {
         let (ids, began, timeout_ms) = (self.call_ids(), Instant::now(), self.timeout_ms(mode));
         let mut backoff = Backoff::new(RETRY_BASE_MS, RETRY_DELAY_MS_MAX);
         loop {
-            match self
-                .attempt(kind, &ids, timeout_ms, message.clone(), &call)
-                .await
-            {
+            match self.attempt(&ids, timeout_ms, message.clone(), &call).await {
                 Err(failed)
                     if failed.error.retryable
                         && mode != CallMode::Once
@@ -186,7 +162,6 @@ impl Client {
 
     async fn attempt<M, R, F>(
         &self,
-        kind: &'static str,
         ids: &CallIds,
         timeout_ms: u64,
         message: M,
@@ -196,12 +171,14 @@ impl Client {
         F: AsyncFn(Channel, Request<M>) -> Result<Response<R>, Status>,
     {
         let timeout = Duration::from_millis(timeout_ms);
-        let in_flight = tokio::time::timeout(timeout, self.queue().enter(kind))
-            .await
-            .map_err(|_| FailedTry::never_sent(timeout_ms))?;
+        // a call that has waited so long is sent anyway
+        let _place = tokio::time::timeout(timeout, self.in_flight().acquire()).await;
         let (channel, generation) = self.channel().await?;
         let mut request = ids.request(message);
         request.set_timeout(timeout);
+        if self.is_for_running_turn {
+            request.metadata_mut().insert(RUNNING_TURN_HEADER, 1.into());
+        }
         // boxed, so that calls that wait do not pay for its size
         let answer = match tokio::time::timeout(timeout, Box::pin(call(channel, request))).await {
             Ok(answer) => answer.map(Response::into_inner).map_err(FailedTry::from),
@@ -214,12 +191,9 @@ impl Client {
             Ok(_) => self.retries().deposit(),
             // a new connection would only be more work for an overloaded cluster
             Err(FailedTry {
-                retry_after_ms: Some(ms),
+                retry_after_ms: Some(_),
                 ..
-            }) => {
-                let wait = Duration::from_millis(RETRY_AFTER_MS_MAX.min(*ms));
-                in_flight.refused(Instant::now() + wait);
-            }
+            }) => {}
             Err(failed) if failed.error.retryable => {
                 self.forget(generation).await;
             }

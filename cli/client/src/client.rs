@@ -10,8 +10,7 @@ pub use backup_calls::BackupEnd;
 pub use console_calls::WatchedSession;
 
 use crate::call::CallIds;
-use crate::call_queue::CallQueue;
-use crate::dial::{dial, none_reachable};
+use crate::dial::{dial_first, none_reachable};
 use crate::endpoints::Endpoints;
 use crate::note_stream::NoteMerger;
 use crate::{Error, Token};
@@ -43,8 +42,9 @@ use aiex_proto::v1::{
     ClusterKeyReply, FindSessionsReply, FindSessionsRequest, GetTemplateRequest, InspectNodeReply,
     InspectNodeRequest, KeyInfo, ListKeysReply, ListKeysRequest, ListTemplatesReply,
     ListTemplatesRequest, ReadEventsReply, ReadEventsRequest, RemoveKeyReply, RemoveKeyRequest,
-    RotateClusterKeyReply, RotateClusterKeyRequest, SetKeyRequest, SetTemplateRequest,
-    ShowClusterKeyRequest, TemplateInfo, UpdateSessionReply, UpdateSessionRequest,
+    RestoreQuorumReply, RestoreQuorumRequest, RotateClusterKeyReply, RotateClusterKeyRequest,
+    SetKeyRequest, SetTemplateRequest, ShowClusterKeyRequest, TemplateInfo, UpdateSessionReply,
+    UpdateSessionRequest,
 };
 use bytes::Bytes;
 use std::sync::Arc;
@@ -58,13 +58,15 @@ use tower::retry::budget::TpsBudget;
 pub const UPLOAD_BATCH_BYTES_MAX: u64 = 256 << 20;
 /// Largest message this side accepts: a long transcript in one reply.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 64 << 20;
+/// Less than a node admits, so that a program may start thousands of calls at once (ADR 0044).
+const IN_FLIGHT_MAX: usize = 128;
 
 /// Times and trust of a client.
 #[derive(Debug, Clone)]
 pub struct Config {
     /// Limit for reaching one address.
     pub connect_timeout_ms: u64,
-    /// Limit for one unary call once it is sent. Behind 128 others of its method, it may first wait as long.
+    /// Limit for one unary call once it is sent. Behind 128 others, it may first wait as long.
     pub call_timeout_ms: u64,
     /// How often an idle link is probed.
     pub keepalive_interval_ms: u64,
@@ -92,6 +94,7 @@ pub struct Client {
     inner: Arc<ClientState>,
     /// See [`Client::retrying_for`].
     pub(crate) patience: Duration,
+    pub(crate) is_for_running_turn: bool,
 }
 
 #[derive(Debug)]
@@ -102,7 +105,7 @@ struct ClientState {
     notes: NoteMerger,
     /// Of all calls that a node has refused: ten a second, and a fifth of those that succeeded.
     retries: TpsBudget,
-    queue: CallQueue,
+    in_flight: tokio::sync::Semaphore,
 }
 
 /// The addresses and the one live connection, which ends when a call finds it broken.
@@ -142,13 +145,14 @@ impl Client {
         });
         let client = Self {
             patience: Duration::ZERO,
+            is_for_running_turn: false,
             inner: Arc::new(ClientState {
                 token,
                 config,
                 link,
                 notes: NoteMerger::default(),
                 retries: TpsBudget::default(),
-                queue: CallQueue::default(),
+                in_flight: tokio::sync::Semaphore::new(IN_FLIGHT_MAX),
             }),
         };
         client.channel().await?;
@@ -160,6 +164,15 @@ impl Client {
     pub fn retrying_for(&self, patience: Duration) -> Self {
         Self {
             patience,
+            ..self.clone()
+        }
+    }
+
+    /// The same connection for calls that a running turn needs, which an overloaded node does not refuse.
+    #[must_use]
+    pub fn for_running_turn(&self) -> Self {
+        Self {
+            is_for_running_turn: true,
             ..self.clone()
         }
     }
@@ -186,8 +199,8 @@ impl Client {
         &self.inner.retries
     }
 
-    pub(crate) fn queue(&self) -> &CallQueue {
-        &self.inner.queue
+    pub(crate) fn in_flight(&self) -> &tokio::sync::Semaphore {
+        &self.inner.in_flight
     }
 
     pub(crate) fn notes(&self) -> &NoteMerger {
@@ -205,19 +218,13 @@ impl Client {
         if let Some(channel) = &link.channel {
             return Ok((channel.clone(), link.generation));
         }
-        let mut reasons = Vec::new();
-        for address in link.endpoints.addresses().to_vec() {
-            match dial(&address, &self.inner.config).await {
-                Ok(channel) => {
-                    link.generation += 1;
-                    link.address = address;
-                    link.channel = Some(channel.clone());
-                    return Ok((channel, link.generation));
-                }
-                Err(reason) => reasons.push(format!("{address}: {reason}")),
-            }
-        }
-        Err(none_reachable(&reasons, link.generation > 0))
+        let dialled = dial_first(link.endpoints.addresses(), &self.inner.config).await;
+        let (address, channel) =
+            dialled.map_err(|reasons| none_reachable(&reasons, link.generation > 0))?;
+        link.generation += 1;
+        link.address = address;
+        link.channel = Some(channel.clone());
+        Ok((channel, link.generation))
     }
 
     /// The live channel if there is one, and the token is in time.
@@ -327,6 +334,8 @@ unary! {
     Idempotent ClusterClient.decommission_node(DecommissionNodeRequest) -> DecommissionNodeReply;
     /// Changes what holds for all nodes.
     Idempotent ClusterClient.set_cluster(SetClusterRequest) -> SetClusterReply;
+    /// Lets shards go on without nodes that are lost. Tried once: a repeat would find nothing to do.
+    Once ClusterClient.restore_quorum(RestoreQuorumRequest) -> RestoreQuorumReply;
     /// Lists the models that can be asked for.
     Idempotent ClusterClient.list_models(ListModelsRequest) -> ListModelsReply;
     /// Makes a token. A retry carries the same `request_id`.

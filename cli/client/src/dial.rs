@@ -9,10 +9,14 @@ use hyper_util::client::legacy::connect::{HttpConnector, proxy::Tunnel};
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use std::net::IpAddr;
 use std::time::Duration;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Uri};
 
 /// Silence after which another connection is tried beside the first.
 const NEXT_DIAL_AFTER: Duration = Duration::from_millis(300);
+
+/// With an empty SETTINGS frame. A server answers with its own.
+const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
 
 /// What hyper-util says of status 407; the type of its error is private.
 const PROXY_REFUSED: &str = "proxy authorization required";
@@ -30,7 +34,47 @@ pub(crate) fn none_reachable(reasons: &[String], was_connected: bool) -> Error {
     error
 }
 
-pub(crate) async fn dial(address: &str, config: &Config) -> Result<Channel, String> {
+/// Gives the first address that answers, or the reason of each. One is tried when those before it fail or are slow.
+pub(crate) async fn dial_first(
+    addresses: &[String],
+    config: &Config,
+) -> Result<(String, Channel), Vec<String>> {
+    let mut untried = addresses.iter();
+    let mut attempts = FuturesUnordered::new();
+    let mut reasons = Vec::new();
+    loop {
+        if let Some(address) = untried.next() {
+            attempts.push(async move {
+                if addresses.len() > 1 {
+                    tokio::time::timeout(
+                        Duration::from_millis(config.connect_timeout_ms),
+                        greeting(address),
+                    )
+                    .await
+                    .ok();
+                }
+                (address, dial(address, config).await)
+            });
+        }
+        match tokio::time::timeout(NEXT_DIAL_AFTER, attempts.next()).await {
+            Ok(Some((address, Ok(channel)))) => return Ok((address.clone(), channel)),
+            Ok(Some((address, Err(reason)))) => reasons.push(format!("{address}: {reason}")),
+            Ok(None) => return Err(reasons),
+            Err(_slow) => {}
+        }
+    }
+}
+
+/// The kernel accepts connections for a frozen process, too. With TLS, the handshake is the node's answer.
+async fn greeting(address: &str) -> Option<u8> {
+    let mut connection = tokio::net::TcpStream::connect(address.strip_prefix("http://")?)
+        .await
+        .ok()?;
+    connection.write_all(HTTP2_PREFACE).await.ok()?;
+    connection.read_u8().await.ok()
+}
+
+async fn dial(address: &str, config: &Config) -> Result<Channel, String> {
     let endpoint = endpoint(address, config)?;
     connect(
         &endpoint,

@@ -21,7 +21,7 @@ impl Client {
     ) -> BoxFuture<'_, Result<Bytes, Error>> {
         let path = method_path(client, method);
         let call = move |channel, request| send(channel, path.clone(), request);
-        Box::pin(self.call(mode, method, message, call))
+        Box::pin(self.call(mode, message, call))
     }
 }
 

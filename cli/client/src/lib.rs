@@ -4,7 +4,6 @@
 //! clone of its [`Client`]; a [`SessionStream`] ends when it is dropped, which detaches and never ends the session.
 
 mod call;
-mod call_queue;
 mod client;
 mod credentials;
 mod dial;

@@ -305,7 +305,7 @@ pub(crate) enum SetWhat {
     Policy(super::SetPolicy),
 }
 
-/// Pause data moves between nodes, or finalize an upgrade
+/// Set the number of replicas, pause data moves, or finalize an upgrade
 ///
 /// With moves off, every replica stays where it is, even on a node being decommissioned. Raise the feature level once every
 /// node runs the new release and you will not roll back: older releases can no longer join. Needs the role operator.
@@ -324,6 +324,9 @@ pub(crate) struct SetCluster {
     /// Raise the cluster's feature level, which enables a new release's features; this cannot be undone
     #[arg(long, value_name = "N")]
     pub(crate) feature_level: Option<u32>,
+    /// Replicas of each shard; with 5, five or more nodes tolerate two failures
+    #[arg(long, value_name = "3|5")]
+    pub(crate) replicas: Option<u32>,
 }
 
 /// On or off.

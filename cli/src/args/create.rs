@@ -66,6 +66,9 @@ pub(crate) struct CreateBackup {
     /// Write only the changes since the last backup, and a full backup each day; needs a folder
     #[arg(long)]
     pub(crate) incremental: bool,
+    /// Leave out shards that have no quorum; needs a file name
+    #[arg(long, conflicts_with_all = ["incremental", "keep_days"])]
+    pub(crate) allow_incomplete: bool,
 }
 
 /// Create a Mix project with a first test

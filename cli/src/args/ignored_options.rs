@@ -45,7 +45,7 @@ impl Command {
             | Self::Export(ExportWhat::Checkpoint { .. })
             | Self::Remove(RemoveWhat::Tag { .. } | RemoveWhat::Server { .. })
             | Self::Revoke(RevokeWhat::Rule { .. } | RevokeWhat::Grant(_))
-            | Self::Restore(_)
+            | Self::Restore(super::RestoreWhat::Checkpoint { .. })
             | Self::Tag(_)
             | Self::Replay(_)
             | Self::Compare(CompareWhat::Checkpoint { .. })

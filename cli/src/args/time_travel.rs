@@ -64,6 +64,18 @@ pub(crate) enum RestoreWhat {
         #[command(flatten)]
         change: ChangeOptions,
     },
+    /// Bring back shards whose majority is lost for good
+    ///
+    /// Removes the lost nodes permanently, and continues each such shard from a surviving replica. Writes that only the lost
+    /// nodes had are gone. If one of them can be started, do that instead. Needs the role operator.
+    Quorum {
+        /// All nodes that do not answer, as n2,n4
+        #[arg(long, value_name = "ID", value_delimiter = ',', required = true)]
+        lost: Vec<String>,
+        /// Do not ask for confirmation
+        #[arg(long, short)]
+        yes: bool,
+    },
 }
 
 #[derive(Debug, Subcommand)]

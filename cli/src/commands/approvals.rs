@@ -1,5 +1,6 @@
 //! `aiex list approvals`, `approve call`, `deny call` and `request approval`
 
+use super::incomplete::MissingShards;
 use super::update_session::update;
 use crate::args::DecideWhat;
 use crate::error::Error;
@@ -36,18 +37,21 @@ struct WaitingCall {
 }
 
 pub(super) fn list(invocation: &Invocation) -> Result<Exit, Error> {
-    let calls = invocation.call(async |client| waiting(invocation, &client).await)?;
+    let (calls, reasons) = invocation.call(async |client| waiting(invocation, &client).await)?;
+    let missing = MissingShards(&reasons);
     invocation
         .output
-        .either(&json!({"approvals": calls}), |theme| {
+        .either(&missing.marked(json!({"approvals": calls})), |theme| {
             let texts: String = calls.iter().map(|call| text(call, theme)).collect();
-            if calls.is_empty() {
+            if calls.is_empty() && !reasons.is_empty() {
+                "no pending approvals on the available shards".to_owned()
+            } else if calls.is_empty() {
                 "no pending approvals".to_owned()
             } else {
                 texts + "answer with: aiex approve call ID, or aiex deny call ID"
             }
         })?;
-    Ok(Exit::Done)
+    Ok(missing.tell(invocation, "list"))
 }
 
 pub(super) fn decide(
@@ -56,8 +60,15 @@ pub(super) fn decide(
     granted: bool,
 ) -> Result<Exit, Error> {
     let DecideWhat::Call { id, plan, reason } = call;
-    let mut calls = invocation.call(async |client| waiting(invocation, &client).await)?;
+    let (mut calls, missing) =
+        invocation.call(async |client| waiting(invocation, &client).await)?;
     calls.retain(|waiting| !id.is_empty() && waiting.call.call_id.starts_with(&id));
+    // the beginning of an id may also fit a call that cannot be seen
+    if !calls.iter().any(|waiting| waiting.call.call_id == id) {
+        MissingShards(&missing).refuse(&format!(
+            "no call on the available shards has the full id {id}"
+        ))?;
+    }
     let [waiting] = &calls[..] else {
         let count = if calls.is_empty() {
             "no"
@@ -154,20 +165,24 @@ async fn caller(client: &Client) -> Result<Participant, Error> {
     })
 }
 
-async fn waiting(invocation: &Invocation, client: &Client) -> Result<Vec<WaitingCall>, Error> {
+/// With why shards are left out.
+async fn waiting(
+    invocation: &Invocation,
+    client: &Client,
+) -> Result<(Vec<WaitingCall>, Vec<String>), Error> {
     let (person, mut calls) = (caller(client).await?, Vec::new());
-    let (sessions, is_complete) = session_history::waiting(client).await?;
-    if !is_complete {
-        invocation.output.note(session_history::ONLY_NEWEST);
+    let waiting = session_history::waiting(client).await?;
+    if let Some(remark) = waiting.remark {
+        invocation.output.note(remark);
     }
-    for session in sessions {
+    for session in waiting.sessions {
         let is_member = session.owner == person.user
             || session.members.keys().any(|subject| person.is(subject));
         if is_member || !session.awaited_calls.is_empty() {
             calls.extend(waiting_in(client, &session.session_id, &person).await?);
         }
     }
-    Ok(calls)
+    Ok((calls, waiting.missing))
 }
 
 async fn waiting_in(

@@ -3,6 +3,7 @@
 mod file_names;
 mod folder;
 
+use super::incomplete::MissingShards;
 use super::new_file;
 use crate::args::CreateBackup;
 use crate::error::Error;
@@ -13,7 +14,7 @@ use crate::route::Route;
 use crate::runtime::to_end;
 use aiex_client::BackupEnd;
 use aiex_proto::code::ErrorCode;
-use aiex_proto::v1::ShowNodeRequest;
+use aiex_proto::v1::{BackupRequest, ShowNodeRequest};
 use bytes::Bytes;
 use folder::{BackupFolder, ChainEnd};
 use serde_json::json;
@@ -29,6 +30,7 @@ const PARTIAL_INCREMENT: &str = ".aiex-increment.partial";
 struct BackupSource {
     route: Route,
     interrupt: Interrupt,
+    allows_incomplete: bool,
 }
 
 /// A backup that is on the disk.
@@ -49,13 +51,23 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBackup) -> Result<Exit, 
             "create the folder first",
         ));
     }
+    if path.is_dir() && args.allow_incomplete {
+        return Err(Error::usage(
+            "--allow-incomplete needs a file name, so that the backup is not taken for a complete one",
+            "name a file that does not exist",
+        ));
+    }
     if let Some(seconds) = args.every {
         return repeat(invocation, &path, args, Duration::from_secs(seconds.into()));
     }
     if path.is_dir() {
         into_folder(invocation, &path, args)?;
     } else {
-        tell(invocation, &BackupSource::of(invocation)?.take(path, None)?)?;
+        let source = BackupSource {
+            allows_incomplete: args.allow_incomplete,
+            ..BackupSource::of(invocation)?
+        };
+        tell(invocation, &source.take(path, None)?)?;
     }
     invocation.output.note(
         "store the master key separately (cluster.master_key, or keys/master.key of any node): the backup cannot be read without it",
@@ -99,10 +111,16 @@ fn tell(invocation: &Invocation, taken: &TakenBackup) -> Result<(), Error> {
         file, size_bytes, ..
     } = taken;
     let mut document = json!({"file": file.to_string_lossy(), "size_bytes": size_bytes});
+    let missing = MissingShards(&taken.end.missing);
     if taken.end.incremental {
+        missing.refuse(&format!(
+            "{} has only the changes of the available shards",
+            file.display()
+        ))?;
         document["incremental"] = true.into();
     }
-    invocation.output.either(&document, |_| {
+    missing.tell(invocation, "backup");
+    invocation.output.either(&missing.marked(document), |_| {
         format!("{} ({size_bytes} bytes)", file.display())
     })
 }
@@ -112,6 +130,7 @@ impl BackupSource {
         Ok(Self {
             route: invocation.route(&invocation.settings(None)?)?,
             interrupt: invocation.interrupt.clone(),
+            allows_incomplete: false,
         })
     }
 
@@ -123,10 +142,13 @@ impl BackupSource {
             let sink = new_file::sink(write, &mut failure);
             let taken = to_end(self.interrupt.or(async {
                 let client = self.route.connect().await?;
-                match after {
-                    Some(after) => end = client.backup_after(after, sink).await?,
-                    None => client.backup(sink).await?,
-                }
+                let wanted = BackupRequest {
+                    chained: after.is_some(),
+                    // a chain keeps what it has of a shard, and catches up later
+                    allow_incomplete: self.allows_incomplete || after.is_some(),
+                    after: after.unwrap_or_default(),
+                };
+                end = client.stream_backup(wanted, sink).await?;
                 Ok(())
             }));
             failure.map_or(taken, Err)

@@ -20,10 +20,14 @@ pub(super) fn run(invocation: &Invocation, args: &EraseSessions) -> Result<Exit,
     let count = owned.session_ids.len();
     if count == 0 {
         unknown_names::warn(invocation, vec![format!("user:{user}")]);
-        let document = json!({"user": args.user, "erased": []});
-        invocation
-            .output
-            .either(&document, |_| format!("{user} owns no sessions"))?;
+        let document = json!({"user": args.user, "erased": [], "unknown_user": owned.unknown_user});
+        invocation.output.either(&document, |_| {
+            if owned.unknown_user {
+                format!("the cluster knows no user {user}; nothing was erased")
+            } else {
+                format!("{user} owns no sessions")
+            }
+        })?;
         return Ok(Exit::Done);
     }
     let preview = format!("All sessions of {user} ({count}) will be permanently unreadable.");

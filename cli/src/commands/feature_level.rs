@@ -50,7 +50,7 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
     if level < needed && confirm(invocation, LEVEL_QUESTION, &preview)? {
         let request = SetClusterRequest {
             feature_level: Some(needed),
-            paused: None,
+            ..Default::default()
         };
         invocation.call(async |client| Ok(client.set_cluster(request).await?))?;
     }

@@ -1,5 +1,6 @@
 //! `aiex list audit`
 
+use super::incomplete::MissingShards;
 use crate::args::ListAudit;
 use crate::environment::{now_unix_ms, time_zone};
 use crate::error::Error;
@@ -30,6 +31,7 @@ pub(super) fn run(invocation: &Invocation, args: ListAudit) -> Result<Exit, Erro
             .map_or(0, |ms| now_unix_ms().saturating_sub_unsigned(ms)),
         failed: args.failed,
         limit: args.limit,
+        allow_incomplete: true,
     };
     let listed = invocation.call(async |client| Ok(client.list_audit(request).await?))?;
     let records = listed.entries.into_iter().map(|entry| {
@@ -39,14 +41,16 @@ pub(super) fn run(invocation: &Invocation, args: ListAudit) -> Result<Exit, Erro
         })
     });
     let records: Vec<_> = records.collect::<Result<_, Error>>()?;
+    let missing = MissingShards(&listed.missing);
+    let is_partial = listed.partial || !listed.missing.is_empty();
     invocation.output.either(
-        &json!({"records": records, "partial": listed.partial}),
+        &missing.marked(json!({"records": records, "partial": is_partial})),
         |theme| shown(&records, theme),
     )?;
     if listed.partial {
         invocation.output.warn("the search timed out, so older records may be missing; for all of them: aiex export audit");
     }
-    Ok(Exit::Done)
+    Ok(missing.tell(invocation, "list"))
 }
 
 pub(super) fn shown(records: &[NumberedRecord], theme: Theme) -> String {

@@ -1,5 +1,6 @@
 //! `aiex list sessions`
 
+use super::incomplete::MissingShards;
 use super::json_replies;
 use crate::args::ListSessions;
 use crate::environment::time_zone;
@@ -26,6 +27,7 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
         words: args.search.clone(),
         include_archived: args.archived,
         limit: args.limit,
+        allow_incomplete: true,
         by_cost: args.by_cost,
         cost_day: args.day.clone().unwrap_or_default(),
         cursor: args.after.clone().unwrap_or_default(),
@@ -39,38 +41,27 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
     if !page.next_cursor.is_empty() {
         document["next_cursor"] = page.next_cursor.clone().into();
     }
-    invocation.output.either(&document, |theme| {
-        if args.by_cost || args.day.is_some() {
-            return costs(&sessions, args.day.as_ref(), theme);
-        }
-        let zone = time_zone();
-        let rows: Vec<[String; 5]> = sessions
-            .iter()
-            .map(|session| {
-                [
-                    session.session_id.clone(),
-                    session.shown_state().to_owned(),
-                    session.turns.to_string(),
-                    time(session.updated_unix_ms, &zone),
-                    match session.preview.as_str() {
-                        last if last.is_empty() || last == session.title => session.title.clone(),
-                        last => format!("{} · {last}", session.title),
-                    },
-                ]
-            })
-            .collect();
-        let empty = match &project {
-            _ if !args.search.is_empty() => "no session matches these words".to_owned(),
-            Some(project) => format!("no sessions of {}", project.name),
-            None => "no sessions".to_owned(),
-        };
-        table(
-            ["SESSION", "STATE", "TURNS", "CHANGED", "TITLE"],
-            &rows,
-            &empty,
-            theme,
-        )
-    })?;
+    let missing = MissingShards(&page.missing);
+    invocation
+        .output
+        .either(&missing.marked(document), |theme| {
+            if args.by_cost || args.day.is_some() {
+                return costs(&sessions, args.day.as_ref(), theme);
+            }
+
+            let empty = match &project {
+                _ if !page.missing.is_empty() => "no sessions on the available shards".to_owned(),
+                _ if !args.search.is_empty() => "no session matches these words".to_owned(),
+                Some(project) => format!("no sessions of {}", project.name),
+                None => "no sessions".to_owned(),
+            };
+            table(
+                ["SESSION", "STATE", "TURNS", "CHANGED", "TITLE"],
+                &rows(&sessions),
+                &empty,
+                theme,
+            )
+        })?;
     if !page.next_cursor.is_empty() {
         let cursor = page.next_cursor;
         invocation.output.note(&printable(&format!(
@@ -79,7 +70,26 @@ pub(super) fn run(invocation: &Invocation, args: &ListSessions) -> Result<Exit, 
     } else if !is_complete {
         invocation.output.note("there may be more: nodes older than 0.3.0 have no paging and search only their newest 1,000 sessions");
     }
-    Ok(Exit::Done)
+    Ok(missing.tell(invocation, "list"))
+}
+
+fn rows(sessions: &[aiex_proto::v1::SessionSummary]) -> Vec<[String; 5]> {
+    let zone = time_zone();
+    sessions
+        .iter()
+        .map(|session| {
+            [
+                session.session_id.clone(),
+                session.shown_state().to_owned(),
+                session.turns.to_string(),
+                time(session.updated_unix_ms, &zone),
+                match session.preview.as_str() {
+                    last if last.is_empty() || last == session.title => session.title.clone(),
+                    last => format!("{} · {last}", session.title),
+                },
+            ]
+        })
+        .collect()
 }
 
 fn costs(

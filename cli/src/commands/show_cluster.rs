@@ -50,6 +50,12 @@ fn text(cluster: &ClusterStatus, theme: Theme) -> String {
         ("cluster", cluster.cluster_id.clone()),
         ("shards", cluster.shards_total.to_string()),
     ];
+    facts.extend((cluster.replicas > 0).then(|| ("replicas wanted", cluster.replicas.to_string())));
+    facts.extend(
+        cluster
+            .tolerance()
+            .map(|tolerance| ("tolerates", tolerance)),
+    );
     for (name, shards) in [
         ("no leader", &cluster.shards_without_leader),
         ("under-replicated", &cluster.shards_under_replicated),

@@ -41,12 +41,17 @@ pub(super) fn run(invocation: &Invocation, model: Option<&str>) -> Result<Exit, 
 /// The calls that wait for the caller, and why there may be more.
 async fn awaited_calls(client: &Client) -> (Vec<String>, Option<String>) {
     match session_history::waiting(client).await {
-        Ok((sessions, is_complete)) => (
-            sessions
+        Ok(waiting) => (
+            waiting
+                .sessions
                 .into_iter()
                 .flat_map(|it| it.awaited_calls)
                 .collect(),
-            (!is_complete).then(|| session_history::ONLY_NEWEST.to_owned()),
+            waiting
+                .missing
+                .into_iter()
+                .next()
+                .or(waiting.remark.map(str::to_owned)),
         ),
         Err(error) => (
             Vec::new(),

@@ -28,13 +28,20 @@ pub(super) fn run(
                 .await?
                 .head_seq;
             let after_seq = *seen.get_or_insert(head.saturating_sub(tail));
-            let mut watched = client
+            let watched = client
                 .watch(WatchRequest {
                     session_id: session_id.clone(),
                     after_seq,
                     summary_only: false,
                 })
-                .await?;
+                .await;
+            let mut watched = match watched {
+                Err(error) if error.retryable => {
+                    tokio::time::sleep(RECONNECT_AFTER).await;
+                    continue;
+                }
+                watched => watched?,
+            };
             while let Ok(Some(update)) = watched.update().await {
                 for event in update.events {
                     seen = Some(event.seq);

@@ -2,6 +2,7 @@
 
 mod failure_watch;
 
+mod forced_membership;
 mod leadership;
 mod membership;
 mod ownership;
@@ -144,7 +145,8 @@ impl Group {
         Box::pin(async move {
             let Replication { link, bootstrap } = replication;
             let node = parts.node;
-            let lease = Duration::from_millis(parts.settings.election_max_ms);
+            let lease =
+                Duration::from_millis(parts.settings.stretched(parts.settings.election_max_ms));
             let network = GroupNetwork {
                 link: link.clone(),
                 group: parts.group,

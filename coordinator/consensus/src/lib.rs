@@ -37,6 +37,6 @@ pub use peer::{
 };
 pub use replica_import::ReplicaImport;
 pub use settings::{IN_FLIGHT_BYTES, MAX_ENTRY_BYTES, RaftTiming};
-pub use state_machine::{ChangedKeys, StateMachine, StateReader, StateTx};
+pub use state_machine::{ChangedKeys, ReadFailed, StateMachine, StateReader, StateTx};
 /// How client calls travel between nodes.
 pub use tonic::{service::Routes as ClientRoutes, transport::Channel as ClientChannel};

@@ -205,8 +205,9 @@ impl PeerLink {
         lock(&self.inner.addresses).insert(node, address);
     }
 
-    /// Closes the connections to `node`, for one that has left. A group that still wants it opens new ones.
+    /// Closes the connections to `node`, for one that has left. No group talks to it any more.
     pub fn forget(&self, node: NodeId) {
+        self.inner.groups.shut_out(node);
         lock(&self.inner.addresses).remove(&node);
         lock(&self.inner.channels).remove(&node);
         if let Some(peer) = lock(&self.inner.peers).remove(&node) {
@@ -256,6 +257,9 @@ impl PeerLink {
             return Arc::clone(peer);
         }
         let cancel = inner.cancel.child_token();
+        if inner.groups.is_shut_out(node) {
+            cancel.cancel();
+        }
         let open = |channel| {
             let (handle, queue, state) = ConnectionHandle::new();
             let connection = ClientConnection {

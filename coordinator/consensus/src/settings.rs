@@ -41,6 +41,8 @@ pub struct RaftTiming {
     pub election_max_ms: u64,
     /// How long a start waits for the group to have a leader and its state.
     pub start_ms: u64,
+    /// Multiplies the heartbeat interval and the election time-outs, for slow machines.
+    pub factor: u32,
 }
 
 impl RaftTiming {
@@ -52,6 +54,7 @@ impl RaftTiming {
         election_min_ms: 300,
         election_max_ms: 500,
         start_ms: 60_000,
+        factor: 1,
     };
     /// Timing of the metadata group: calmer, as nothing waits for it in the middle of a request.
     pub const METADATA: Self = Self {
@@ -59,24 +62,30 @@ impl RaftTiming {
         election_min_ms: 600,
         election_max_ms: 1000,
         start_ms: 60_000,
+        factor: 1,
     };
 
     /// Returns how long after a quorum's acknowledgement a leader answers reads without asking again.
+    /// It is not stretched, because a follower may have a smaller factor and vote sooner.
     pub(crate) fn read_lease(&self) -> Duration {
         Duration::from_millis(self.election_max_ms * (100 - CLOCK_DRIFT_PERCENT) / 100)
+    }
+
+    pub(crate) fn stretched(&self, ms: u64) -> u64 {
+        ms * u64::from(self.factor)
     }
 
     pub(crate) fn openraft_config(&self, name: String) -> Result<Arc<openraft::Config>, Error> {
         let config = openraft::Config {
             cluster_name: name,
-            heartbeat_interval: self.heartbeat_ms,
+            heartbeat_interval: self.stretched(self.heartbeat_ms),
             heartbeat_min_interval: Some(0),
-            election_timeout_min: self.election_min_ms,
-            election_timeout_max: self.election_max_ms,
+            election_timeout_min: self.stretched(self.election_min_ms),
+            election_timeout_max: self.stretched(self.election_max_ms),
 
             enable_pre_vote: Some(true),
             // Without it a leader cut off from its quorum keeps the others from electing one.
-            quorum_loss_probe_interval: Some((2 * self.election_max_ms).max(2_000)),
+            quorum_loss_probe_interval: Some(self.stretched((2 * self.election_max_ms).max(2_000))),
             max_payload_entries: 512,
             snapshot_policy: openraft::SnapshotPolicy::LogsSinceLast(SNAPSHOT_ENTRIES),
             max_in_snapshot_log_to_keep: KEPT_ENTRIES,

@@ -1,10 +1,10 @@
-//! What a state machine reads and writes through: keeps the first storage failure for the end instead of returning it.
+//! What a state machine reads and writes through: keeps the cause of the first failure for the end.
 
 use std::{cell::OnceCell, collections::BTreeMap, ops::Bound};
 
 use aiex_storage::{EntrySpan, Error, KeyValue, KeyValueReader, StateChange};
 
-use crate::{ChangedKeys, StateReader, StateTx, codec::AppliedState};
+use crate::{ChangedKeys, ReadFailed, StateReader, StateTx, codec::AppliedState};
 
 /// A read-only transaction.
 pub(crate) struct ReadTx<'a> {
@@ -40,29 +40,30 @@ impl<'a> ReadTx<'a> {
         })
     }
 
-    fn noted<T: Default>(&self, result: Result<T, Error>) -> T {
-        result.unwrap_or_else(|error| {
+    fn noted<T>(&self, result: Result<T, Error>) -> Result<T, ReadFailed> {
+        result.map_err(|error| {
             let _ = self.failure.set(error);
-            T::default()
+            ReadFailed
         })
     }
 }
 
 impl StateReader for ReadTx<'_> {
-    fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
+    fn try_get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, ReadFailed> {
         self.noted(self.base.get(key))
     }
 
-    fn scan_prefix(&self, prefix: &[u8], start: &[u8], limit: usize) -> Vec<KeyValue> {
+    fn try_scan(
+        &self,
+        prefix: &[u8],
+        start: &[u8],
+        limit: usize,
+    ) -> Result<Vec<KeyValue>, ReadFailed> {
         self.noted(self.base.scan(prefix, start, limit))
     }
 
-    fn changed_keys(&self, after: Option<u64>) -> ChangedKeys {
+    fn changed_keys(&self, after: Option<u64>) -> Result<ChangedKeys, ReadFailed> {
         self.noted(self.changed_after(after))
-    }
-
-    fn is_sound(&self) -> bool {
-        self.failure.get().is_none()
     }
 }
 
@@ -92,19 +93,24 @@ impl<'a> WriteTx<'a> {
 }
 
 impl StateReader for WriteTx<'_> {
-    fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
+    fn try_get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, ReadFailed> {
         match self.changes.get(key) {
-            Some(changed) => changed.clone(),
-            None => self.below.get(key),
+            Some(changed) => Ok(changed.clone()),
+            None => self.below.try_get(key),
         }
     }
 
-    fn scan_prefix(&self, prefix: &[u8], start: &[u8], limit: usize) -> Vec<KeyValue> {
+    fn try_scan(
+        &self,
+        prefix: &[u8],
+        start: &[u8],
+        limit: usize,
+    ) -> Result<Vec<KeyValue>, ReadFailed> {
         let mut found = Vec::new();
         let mut from = prefix.max(start).to_vec();
         while found.len() < limit {
             let wanted = limit - found.len();
-            let page = self.below.scan_prefix(prefix, &from, wanted);
+            let page = self.below.try_scan(prefix, &from, wanted)?;
             // A full page hides what follows its last key; changes beyond it belong to the next page.
             let upto = (page.len() == wanted)
                 .then(|| page.last().map(|(key, _)| key.clone()))
@@ -130,11 +136,7 @@ impl StateReader for WriteTx<'_> {
                 None => break,
             }
         }
-        found
-    }
-
-    fn is_sound(&self) -> bool {
-        self.below.is_sound()
+        Ok(found)
     }
 }
 
@@ -175,10 +177,8 @@ mod tests {
     #[test]
     fn the_first_failure_is_kept() {
         let view = WriteTx::new(&Broken);
-        assert!(view.is_sound());
-        assert_eq!(view.get(b"a"), None);
-        assert!(!view.is_sound());
-        assert!(view.scan_prefix(b"", b"", 3).is_empty());
+        assert_eq!(view.try_get(b"a"), Err(ReadFailed));
+        assert_eq!(view.try_scan(b"", b"", 3), Err(ReadFailed));
         assert!(matches!(view.finish(), Err(Error::DiskFull)));
     }
 

@@ -85,6 +85,20 @@ impl Default for Timing {
 }
 
 impl Timing {
+    /// The same for a machine that is `factor` times slower.
+    #[must_use]
+    pub fn stretched(self, factor: u32) -> Self {
+        Self {
+            gossip_interval: self.gossip_interval * factor,
+            initial_interval: self.initial_interval * factor,
+            max_interval: self.max_interval * factor,
+            min_silence: self.min_silence * factor,
+            dead_after: self.dead_after * factor,
+            duplicate_after: self.duplicate_after * factor,
+            ..self
+        }
+    }
+
     /// Longest time without a heartbeat in which a node of usual pace is still live.
     pub(crate) fn patience(&self) -> Duration {
         self.initial_interval.mul_f64(self.phi)

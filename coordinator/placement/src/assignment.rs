@@ -8,8 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::{NodeId, NodeState, Ring, ShardId};
 
-/// Replicas of a shard, as far as there are nodes.
+/// Replicas of a shard, as far as there are nodes, unless an operator chooses more.
 pub const REPLICAS: usize = 3;
+/// What an operator may choose. The metadata group has five voters at most, so more would tolerate no more failures.
+pub const REPLICA_COUNTS: [usize; 2] = [REPLICAS, 5];
 /// From this many zones on, the replicas of a shard are kept in different ones.
 const ZONES_TO_SPREAD: usize = 3;
 /// A node may hold this many tenths of the average load.
@@ -52,6 +54,11 @@ pub struct Assignment {
 /// Walks the ring from each shard, keeping zones apart where there are three or more, and every node below 1.1 times
 /// the average; where both cannot hold, the zone rule gives way first, then the cap.
 pub fn assign_shards_v1(nodes: &[NodeView], shard_count: u16) -> Vec<Assignment> {
+    assign_replicas(nodes, shard_count, REPLICAS)
+}
+
+/// The same with `count` replicas of each shard. Of five, a zone gets two at most, so that its loss leaves a quorum.
+pub fn assign_replicas(nodes: &[NodeView], shard_count: u16, count: usize) -> Vec<Assignment> {
     let eligible: BTreeMap<NodeId, &NodeView> = nodes
         .iter()
         .filter(|n| n.is_eligible())
@@ -63,7 +70,7 @@ pub fn assign_shards_v1(nodes: &[NodeView], shard_count: u16) -> Vec<Assignment>
             .map(|n| (n.id, n.weight))
             .collect::<Vec<_>>(),
     );
-    let caps = caps(&eligible, shard_count);
+    let caps = caps(&eligible, shard_count, count);
     let zones = eligible
         .values()
         .map(|n| n.zone.as_str())
@@ -75,7 +82,7 @@ pub fn assign_shards_v1(nodes: &[NodeView], shard_count: u16) -> Vec<Assignment>
     let mut plan = Vec::with_capacity(usize::from(shard_count));
     for shard in (0..shard_count).map(ShardId) {
         let walk = ring.successors(&shard.0.to_le_bytes());
-        let replicas = choose(&walk, &eligible, zones >= ZONES_TO_SPREAD, |node| {
+        let replicas = choose(&walk, &eligible, count, zones >= ZONES_TO_SPREAD, |node| {
             held.get(&node).copied().unwrap_or(0) < caps.get(&node).copied().unwrap_or(0)
         });
         for node in &replicas {
@@ -99,9 +106,13 @@ pub fn assign_shards_v1(nodes: &[NodeView], shard_count: u16) -> Vec<Assignment>
 }
 
 /// Most replicas each node may hold: `ceil(1.1 × its share)`.
-fn caps(eligible: &BTreeMap<NodeId, &NodeView>, shard_count: u16) -> BTreeMap<NodeId, usize> {
+fn caps(
+    eligible: &BTreeMap<NodeId, &NodeView>,
+    shard_count: u16,
+    count: usize,
+) -> BTreeMap<NodeId, usize> {
     let weights: usize = eligible.values().map(|n| n.weight as usize).sum();
-    let total = usize::from(shard_count) * REPLICAS.min(eligible.len());
+    let total = usize::from(shard_count) * count.min(eligible.len());
     eligible
         .iter()
         .map(|(id, n)| {
@@ -117,17 +128,28 @@ fn caps(eligible: &BTreeMap<NodeId, &NodeView>, shard_count: u16) -> BTreeMap<No
 fn choose(
     walk: &[NodeId],
     eligible: &BTreeMap<NodeId, &NodeView>,
+    count: usize,
     spread_zones: bool,
     below_cap: impl Fn(NodeId) -> bool,
 ) -> Vec<NodeId> {
-    let mut chosen: Vec<NodeId> = Vec::with_capacity(REPLICAS);
+    let mut chosen: Vec<NodeId> = Vec::with_capacity(count);
     let zone = |node: &NodeId| eligible.get(node).map(|n| n.zone.as_str());
-    for (mind_zone, mind_cap) in [(spread_zones, true), (false, true), (false, false)] {
+    // replicas in one zone, and whether the cap holds
+    let by_zone: &[(usize, bool)] = match count {
+        _ if !spread_zones => &[],
+        ..=REPLICAS => &[(1, true)],
+        _ => &[(1, true), (2, true), (2, false)],
+    };
+    for &(in_zone_max, mind_cap) in by_zone.iter().chain(&[(count, true), (count, false)]) {
         for node in walk {
-            if chosen.len() == REPLICAS {
+            if chosen.len() == count {
                 return chosen;
             }
-            let zone_taken = mind_zone && chosen.iter().any(|other| zone(other) == zone(node));
+            let zone_taken = chosen
+                .iter()
+                .filter(|other| zone(other) == zone(node))
+                .count()
+                >= in_zone_max;
             if !chosen.contains(node) && !zone_taken && (!mind_cap || below_cap(*node)) {
                 chosen.push(*node);
             }

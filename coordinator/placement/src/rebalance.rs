@@ -15,6 +15,8 @@ mod shard_moves;
 /// Limits on replica moves: how many at once, and how soon after a node fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RebalancePolicy {
+    /// Of each shard, as far as there are nodes.
+    pub replicas: usize,
     /// A node that has been dead for this long is replaced, in milliseconds.
     pub replace_after_ms: u64,
     /// Shards that move at the same time.
@@ -28,6 +30,7 @@ pub struct RebalancePolicy {
 impl Default for RebalancePolicy {
     fn default() -> Self {
         Self {
+            replicas: crate::REPLICAS,
             replace_after_ms: REPLACE_AFTER_MS,
             moving_shards: 8,
             incoming_per_node: 2,

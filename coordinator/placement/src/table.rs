@@ -189,6 +189,12 @@ impl PlacementTable {
         &self.nodes
     }
 
+    /// Returns whether `node` has left for ever.
+    pub fn is_removed(&self, node: NodeId) -> bool {
+        self.node(node)
+            .is_some_and(|entry| entry.state == NodeState::Tombstoned)
+    }
+
     /// Returns the members that had the peer address of `node` before it joined.
     pub fn predecessors(&self, node: NodeId) -> impl Iterator<Item = &NodeEntry> {
         let address = self.node(node).map(|entry| &entry.facts.peer_address);

@@ -10,17 +10,22 @@ use super::*;
 struct Map(BTreeMap<Vec<u8>, Vec<u8>>);
 
 impl StateReader for Map {
-    fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
-        self.0.get(key).cloned()
+    fn try_get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, ReadFailed> {
+        Ok(self.0.get(key).cloned())
     }
-    fn scan_prefix(&self, prefix: &[u8], start: &[u8], limit: usize) -> Vec<(Vec<u8>, Vec<u8>)> {
+    fn try_scan(
+        &self,
+        prefix: &[u8],
+        start: &[u8],
+        limit: usize,
+    ) -> Result<Vec<(Vec<u8>, Vec<u8>)>, ReadFailed> {
         let from = prefix.max(start).to_vec();
         let pairs = self
             .0
             .range(from..)
             .take_while(|(k, _)| k.starts_with(prefix))
             .take(limit);
-        pairs.map(|(k, v)| (k.clone(), v.clone())).collect()
+        Ok(pairs.map(|(k, v)| (k.clone(), v.clone())).collect())
     }
 }
 
@@ -74,7 +79,7 @@ fn versions_guard_changes_and_never_return() {
         put(&mut map, "a", Some(3), None, "r4"),
         MetadataReply::Version(4)
     );
-    assert_eq!(read_entry(&map, "tokens", b"a"), None);
+    assert_eq!(read_entry(&map, "tokens", b"a").unwrap(), None);
     assert_eq!(
         put(&mut map, "a", Some(3), Some("3"), "r5"),
         MetadataReply::Mismatch(None)
@@ -101,7 +106,10 @@ fn a_repeated_request_gets_its_first_answer() {
         MetadataReply::Version(1),
         "applied twice"
     );
-    assert_eq!(read_entry(&map, "tokens", b"a").unwrap().value, b"2");
+    assert_eq!(
+        read_entry(&map, "tokens", b"a").unwrap().unwrap().value,
+        b"2"
+    );
     assert_eq!(
         put(&mut map, "a", Some(0), Some("other"), "r1"),
         MetadataReply::Conflict
@@ -138,6 +146,7 @@ fn namespaces_do_not_mix_and_list_in_order() {
     };
     send(&mut map, &MetadataCommand::Register(other));
     let keys: Vec<_> = read_namespace(&map, "tokens")
+        .unwrap()
         .into_iter()
         .map(|e| e.key)
         .collect();
@@ -169,7 +178,7 @@ fn tables_follow_each_other_by_epoch() {
     );
     table.epoch = 2;
     assert_eq!(send(&mut map, &set(&table)), MetadataReply::Version(2));
-    assert_eq!(read_table(&map), Some(table));
+    assert_eq!(read_table(&map).unwrap(), Some(table));
 }
 
 #[test]
@@ -213,11 +222,14 @@ fn quota_has_its_own_records_answers_and_numbers() {
         let told = send(&mut map, quota::QuotaEntry::Change(set.encode()));
         assert_eq!(LedgerReply::decode(&told), Ok(LedgerReply::Done));
     }
-    let used = quota::read_usage(&map, None);
+    let used = quota::read_usage(&map, None).unwrap();
     let keys: Vec<_> = used.iter().map(|(key, _)| &key[..]).collect();
     assert_eq!(keys, [&b""[..], b"n", b"r"]);
-    assert_eq!(quota::read_usage(&map, Some(b"n")), [used[1].clone()]);
-    assert_eq!(quota::read_usage(&map, Some(b"x")), []);
+    assert_eq!(
+        quota::read_usage(&map, Some(b"n")).unwrap(),
+        [used[1].clone()]
+    );
+    assert_eq!(quota::read_usage(&map, Some(b"x")).unwrap(), []);
     map.0.retain(|key, _| !key.starts_with(b"q"));
     assert_eq!(map.0, others);
 }

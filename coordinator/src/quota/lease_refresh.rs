@@ -35,7 +35,7 @@ pub(crate) async fn refresh_limits(local: &LocalNode) -> Result<(), Error> {
     let read = local
         .metadata
         .read_local(move |state| read_limits(state, known));
-    if let Some(limits) = read.await? {
+    if let Some(limits) = read.await?? {
         local.quota.update_limits(limits);
     }
     Ok(())

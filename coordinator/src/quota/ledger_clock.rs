@@ -66,7 +66,7 @@ pub(crate) async fn run_ledger_clock(local: Arc<LocalNode>) {
             look_at_us = now_us() + REST_LOOK_US;
             // Marked as seen before the look: an entry during the look ends the rest.
             applied.borrow_and_update();
-            is_resting = local.metadata.read_local(is_at_rest).await.unwrap_or(false);
+            is_resting = matches!(local.metadata.read_local(is_at_rest).await, Ok(Ok(true)));
         }
         if !is_resting && readings.len() < READINGS_AT_ONCE {
             readings.push(read_clock(&local, clock_source, now_us()));
@@ -117,7 +117,7 @@ fn log(error: &Error) {
 
 /// Adds nodes that are new in the table to the ledger, and removes those that have left.
 async fn follow_members(local: &Arc<LocalNode>, table: &PlacementTable) -> Result<(), Error> {
-    let known = local.metadata.read_local(read_members).await?;
+    let known = local.metadata.read_local(read_members).await??;
     let present = table
         .nodes()
         .iter()

@@ -4,8 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use aiex_consensus::{StateReader, StateTx};
+use aiex_consensus::{ReadFailed, StateReader, StateTx};
 use aiex_quota::{HEADER_RECORD, LIMIT_RECORDS, Ledger, LimitUsage, MAX_LIMITS, RecordStore};
+use aiex_storage::KeyValue;
 use serde::{Deserialize, Serialize};
 
 use super::running_sums::{self, Addition};
@@ -63,81 +64,85 @@ pub(crate) fn apply(tx: &mut dyn StateTx, entry: &QuotaEntry) -> Vec<u8> {
 }
 
 /// Returns the limits, unless they are still those of version `known`.
-pub(super) fn read_limits(state: &dyn StateReader, known: Option<u64>) -> Option<Limits> {
-    let limits_version = Ledger::over(header(state)).limits_version();
+pub(super) fn read_limits(
+    state: &dyn StateReader,
+    known: Option<u64>,
+) -> Result<Option<Limits>, ReadFailed> {
+    let limits_version = Ledger::over(header(state)?).limits_version();
     if known == Some(limits_version) {
-        return None;
+        return Ok(None);
     }
-    let keys = limit_records(state).map(|(key, _)| key).collect();
-    Some(Limits {
+    let keys = limit_records(state)?.map(|(key, _)| key).collect();
+    Ok(Some(Limits {
         limits_version,
         keys,
-    })
+    }))
 }
 
 /// Returns the ledger's members.
-pub(super) fn read_members(state: &dyn StateReader) -> BTreeSet<u64> {
-    Ledger::over(header(state)).members().into_iter().collect()
+pub(super) fn read_members(state: &dyn StateReader) -> Result<BTreeSet<u64>, ReadFailed> {
+    Ok(Ledger::over(header(state)?).members().into_iter().collect())
 }
 
 /// Whether the ledger needs no ticks.
-pub(super) fn is_at_rest(state: &dyn StateReader) -> bool {
+pub(super) fn is_at_rest(state: &dyn StateReader) -> Result<bool, ReadFailed> {
     // while nodes report, the header says so
-    Ledger::over(header(state)).is_at_rest([]) && {
-        let (ledger, keys) = copy_of_ledger(state, limit_records(state).collect());
-        ledger.is_at_rest(keys.iter().map(Vec::as_slice))
+    if !Ledger::over(header(state)?).is_at_rest([]) {
+        return Ok(false);
     }
+    let (ledger, keys) = copy_of_ledger(state, limit_records(state)?.collect())?;
+    Ok(ledger.is_at_rest(keys.iter().map(Vec::as_slice)))
 }
 
 /// Returns how each limit is used, in the order of the keys; all of them, or the one of `key`.
 pub(crate) fn read_usage(
     state: &dyn StateReader,
     key: Option<&[u8]>,
-) -> Vec<(Vec<u8>, LimitUsage)> {
+) -> Result<Vec<(Vec<u8>, LimitUsage)>, ReadFailed> {
     let records: Vec<_> = match key {
         Some(key) => {
-            let record = state.get(&prefixed(&[LIMIT_RECORDS, key].concat()));
+            let record = state.try_get(&prefixed(&[LIMIT_RECORDS, key].concat()))?;
             record
                 .map(|record| (key.to_vec(), record))
                 .into_iter()
                 .collect()
         }
-        None => limit_records(state).collect(),
+        None => limit_records(state)?.collect(),
     };
-    let (ledger, keys) = copy_of_ledger(state, records);
+    let (ledger, keys) = copy_of_ledger(state, records)?;
     let used = |key: Vec<u8>| ledger.usage(&key).map(|usage| (key, usage));
-    keys.into_iter().filter_map(used).collect()
+    Ok(keys.into_iter().filter_map(used).collect())
 }
 
 /// A ledger with the limits of `records`, and their keys.
 fn copy_of_ledger(
     state: &dyn StateReader,
     records: Vec<(Vec<u8>, Vec<u8>)>,
-) -> (Ledger<impl RecordStore>, Vec<Vec<u8>>) {
-    let mut copied = header(state);
+) -> Result<(Ledger<impl RecordStore>, Vec<Vec<u8>>), ReadFailed> {
+    let mut copied = header(state)?;
     let keys: Vec<_> = records.iter().map(|(key, _)| key.clone()).collect();
     copied.extend(
         records
             .into_iter()
             .map(|(key, record)| ([LIMIT_RECORDS, &key].concat(), record)),
     );
-    (Ledger::over(copied), keys)
+    Ok((Ledger::over(copied), keys))
 }
 
-fn header(state: &dyn StateReader) -> BTreeMap<Vec<u8>, Vec<u8>> {
-    let record = state.get(&prefixed(HEADER_RECORD));
+fn header(state: &dyn StateReader) -> Result<BTreeMap<Vec<u8>, Vec<u8>>, ReadFailed> {
+    let record = state.try_get(&prefixed(HEADER_RECORD))?;
     let record = record.map(|record| (HEADER_RECORD.to_vec(), record));
-    record.into_iter().collect()
+    Ok(record.into_iter().collect())
 }
 
 /// The records of the limits by the limits' keys.
-fn limit_records(state: &dyn StateReader) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+fn limit_records(state: &dyn StateReader) -> Result<impl Iterator<Item = KeyValue>, ReadFailed> {
     let prefix = prefixed(LIMIT_RECORDS);
-    let records = state.scan_prefix(&prefix, &[], MAX_LIMITS as usize);
+    let records = state.try_scan(&prefix, &[], MAX_LIMITS as usize)?;
     let length = prefix.len();
-    records
+    Ok(records
         .into_iter()
-        .map(move |(key, record)| (key[length..].to_vec(), record))
+        .map(move |(key, record)| (key[length..].to_vec(), record)))
 }
 
 fn prefixed(key: &[u8]) -> Vec<u8> {

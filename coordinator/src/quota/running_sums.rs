@@ -5,7 +5,7 @@
 //!
 //! Keys: `qs‖key` a sum, `qw‖writer` the number of its last addition.
 
-use aiex_consensus::{StateReader, StateTx};
+use aiex_consensus::{ReadFailed, StateReader, StateTx};
 use aiex_quota::LedgerReply;
 use serde::{Deserialize, Serialize};
 
@@ -69,7 +69,7 @@ impl Quota {
     pub async fn sums(&self, from: &[u8], to: &[u8]) -> Result<Vec<Sum>, Error> {
         let (from, to) = (from.to_vec(), to.to_vec());
         let read = move |state: &dyn StateReader| between(state, &from, &to);
-        self.handle.local()?.read(METADATA, read).await
+        Ok(self.handle.local()?.read(METADATA, read).await??)
     }
 }
 
@@ -109,13 +109,13 @@ fn forget(tx: &mut dyn StateTx, below: &[u8]) {
     }
 }
 
-fn between(state: &dyn StateReader, from: &[u8], to: &[u8]) -> Vec<Sum> {
+fn between(state: &dyn StateReader, from: &[u8], to: &[u8]) -> Result<Vec<Sum>, ReadFailed> {
     let (start, end) = ([SUMS, from].concat(), [SUMS, to].concat());
-    let found = state.scan_prefix(SUMS, &start, SUMS_READ_MAX).into_iter();
+    let found = state.try_scan(SUMS, &start, SUMS_READ_MAX)?.into_iter();
     let found = found.take_while(|(key, _)| *key < end);
-    found
+    Ok(found
         .map(|(key, sum)| (key[SUMS.len()..].to_vec(), read(&sum)))
-        .collect()
+        .collect())
 }
 
 fn read(sum: &[u8]) -> Vec<u64> {

@@ -16,6 +16,8 @@ pub(crate) const BOOKS: Book = 6;
 const CLIENTS: u64 = 5;
 /// A client gives up an answer after this long, and asks another node.
 const PATIENCE_MS: u64 = 12_000;
+/// A node looks for a leader for 10 s, the node that it asks as long again, and either may be frozen meanwhile.
+const READ_LIMIT: std::time::Duration = std::time::Duration::from_secs(30);
 /// Longest rest between two requests, in milliseconds.
 const REST_MS: u64 = 150;
 
@@ -207,7 +209,10 @@ fn ask(client: &mut Client, nodes: &[Node], more: bool, chance: &mut StdRng, tra
             node.run(async move { tell(sender, notes::put(handle, book, note).await, Got::Place) });
         }
         Wish::Read { book } => {
-            node.run(async move { tell(sender, notes::read(handle, book).await, Got::Book) });
+            node.run(async move {
+                let read = tokio::time::timeout(READ_LIMIT, notes::read(handle, book)).await;
+                tell(sender, read.expect("an answer or a refusal"), Got::Book);
+            });
         }
     }
     let since = seeded_clock_and_random::now_ms();

@@ -76,7 +76,12 @@ fn simulate(seed: u64) {
         tell(panic);
         std::process::exit(101);
     }));
-    let mut world = World::new(seed, 3);
+    let nodes = if setting(SCENARIO).is_some() {
+        3
+    } else {
+        [3, 5, 7][seed as usize % 3]
+    };
+    let mut world = World::new(seed, nodes);
     world.until(REST_MS, "the new cluster comes to rest", World::is_settled);
     let Some(name) = setting(SCENARIO) else {
         return storm(world, seed);
@@ -103,6 +108,7 @@ fn storm(mut world: World, seed: u64) {
         world.clients.are_done() && world.is_settled()
     });
     world.check_states();
+    scenarios::read_through_every_node(&mut world);
     assert!(world.counter.is_used(), "the metadata group took no write");
     assert!(world.claims.granted > 0, "no claim was ever granted");
     println!(
@@ -145,7 +151,7 @@ fn run_apart(seed: u64, scenario: Option<&str>) -> Result<String, String> {
 
 #[test]
 fn seeds_lose_and_double_nothing() {
-    play_seeds(aiex_soak::rounds(1), None);
+    play_seeds(aiex_soak::rounds(2), None);
 }
 
 #[test]

@@ -26,7 +26,7 @@ use tokio::{
 use crate::{network::Network, notes::Notes, seeded_clock_and_random};
 
 /// Hosts of a run at most.
-pub(crate) const HOSTS: u8 = 5;
+pub(crate) const HOSTS: u8 = 7;
 /// More pairs than a state has.
 const ALL: usize = 1 << 20;
 
@@ -192,11 +192,16 @@ impl Node {
             match process.life.runtime.block_on(starting).unwrap() {
                 Ok((handle, coordinator)) => {
                     self.id = Some(handle.node_id());
+                    crate::notes::serve_reads(&handle);
                     process.running = Some((handle, coordinator));
                 }
                 Err(error @ (Error::NotAdmitted { .. } | Error::Unavailable { .. })) => {
                     self.kill(0);
                     return Some(error);
+                }
+                Err(Error::Removed { .. }) => {
+                    self.gone = true;
+                    self.kill(0);
                 }
                 Err(error) => panic!("node {} did not start: {error}", self.host),
             }

@@ -38,7 +38,7 @@ impl StateMachine for Notes {
 
 /// Returns the notes of `book` in their order. Fails on a gap.
 pub(crate) fn read_book(state: &dyn StateReader, book: Book) -> Vec<u64> {
-    let pairs = state.scan_prefix(&[b'n', book], b"", ALL);
+    let pairs = state.try_scan(&[b'n', book], b"", ALL).unwrap();
     let places = pairs.iter().map(|(key, _)| number(&key[2..]));
     assert!(places.eq(0..pairs.len() as u64), "book {book} has gaps");
     pairs.iter().map(|(_, note)| number(note)).collect()
@@ -52,10 +52,29 @@ pub(crate) async fn put(handle: Handle, book: Book, note: u64) -> Result<u64, Er
     Ok(number(&place))
 }
 
-/// Reads `book` as it is now.
+/// Reads `book` as it is now, on a node that has it.
 pub(crate) async fn read(handle: Handle, book: Book) -> Result<Vec<u64>, Error> {
     let shard = handle.shard_of(&[book]);
-    handle
-        .read(shard, move |state| read_book(state, book))
-        .await
+    if !handle.is_queried_elsewhere(shard) {
+        return handle
+            .read(shard, move |state| read_book(state, book))
+            .await;
+    }
+    let answer = handle.query(shard, vec![book].into()).await?;
+    Ok(answer.chunks(size_of::<u64>()).map(number).collect())
+}
+
+/// Answers the reads of other nodes.
+pub(crate) fn serve_reads(handle: &Handle) {
+    let own = handle.clone();
+    handle.serve_queries(Box::new(move |shard, query| {
+        let handle = own.clone();
+        let book = query[0];
+        Box::pin(async move {
+            let notes = handle
+                .read(shard, move |state| read_book(state, book))
+                .await?;
+            Ok(notes.into_iter().flat_map(u64::to_be_bytes).collect())
+        })
+    }));
 }

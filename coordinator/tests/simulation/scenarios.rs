@@ -178,6 +178,24 @@ pub(crate) fn owner_without_replica(world: &mut World) -> String {
     format!("{leader} was found in the place of {preferred}")
 }
 
+/// After a storm, every node gives every book whole.
+pub(crate) fn read_through_every_node(world: &mut World) {
+    let mut reads = Vec::new();
+    for index in (0..world.nodes.len()).filter(|index| world.nodes[*index].handle().is_some()) {
+        reads.extend(
+            (0..BOOKS).map(|book| (book, ask(world, index, |handle| notes::read(handle, book)))),
+        );
+    }
+    world.until(REST_MS, "all have answered", |_| {
+        reads.iter().all(|(_, read)| !read.is_empty())
+    });
+    for (book, mut read) in reads {
+        world
+            .clients
+            .check_end(book, read.try_recv().unwrap().expect("a cluster at rest"));
+    }
+}
+
 /// Waits until a node other than `old` leads the shard of `book` and has acknowledged `note`; returns how long that took.
 fn write_after_failover(world: &mut World, old: usize, book: Book, note: u64, limit: u64) -> u64 {
     let begun = now_ms();

@@ -123,7 +123,9 @@ async fn large_records_in_a_row_are_restored() {
     std::fs::write(&file, copy(&handle).await).unwrap();
     coordinator.shutdown().await.unwrap();
     let (handle, coordinator) = start(new.path(), Some(&file)).await.unwrap();
-    let count = handle.read(ShardId(0), |state| state.scan_prefix(b"", b"", 99).len());
+    let count = handle.read(ShardId(0), |state| {
+        state.try_scan(b"", b"", 99).unwrap().len()
+    });
     assert_eq!(count.await.unwrap(), 34);
     coordinator.shutdown().await.unwrap();
 }

@@ -24,6 +24,7 @@ const CALM: RaftTiming = RaftTiming {
     election_min_ms: 1_500,
     election_max_ms: 2_500,
     start_ms: 60_000,
+    factor: 1,
 };
 
 /// Keys in memory.

@@ -39,8 +39,8 @@ pub(crate) async fn count_of(handle: &Handle, key: &str) -> Result<u64, Error> {
     let owned = key.to_owned();
     let total = handle
         .read(handle.shard_of(key.as_bytes()), move |state| {
-            state.get(owned.as_bytes())
+            state.try_get(owned.as_bytes())
         })
-        .await?;
+        .await??;
     Ok(total.map_or(0, |v| u64::from_le_bytes(v.try_into().expect("a total"))))
 }

@@ -1,6 +1,7 @@
 //! What is wrong with a cluster, the worst first, and what to do about it. Pure.
 
 use aiex_proto::v1::{ClusterStatus, HealthProblem};
+use std::collections::BTreeMap;
 
 /// Sets `problems`, `reasons` and `health`.
 pub(crate) fn assess(cluster: &mut ClusterStatus) {
@@ -17,12 +18,24 @@ pub(crate) fn assess(cluster: &mut ClusterStatus) {
             "lost-quorum",
         ));
     }
-    problems.extend(of_shards(
-        "no_leader",
-        &cluster.shards_without_leader,
-        "no leader: sessions there are blocked",
-        "lost-quorum",
-    ));
+    let mut by_remedy: BTreeMap<&str, Vec<u32>> = BTreeMap::new();
+    for shard in cluster
+        .shards
+        .iter()
+        .filter(|shard| shard.leader_node.is_empty())
+    {
+        by_remedy
+            .entry(&shard.remedy)
+            .or_default()
+            .push(shard.shard);
+    }
+    for (remedy, shards) in by_remedy {
+        let what = match remedy {
+            "" => "no leader: sessions there are blocked".to_owned(),
+            _ => format!("no quorum: sessions there are blocked; {remedy}"),
+        };
+        problems.extend(of_shards("no_leader", &shards, &what, "lost-quorum"));
+    }
     let waits = !problems.is_empty();
     for node in &cluster.suspects {
         problems.push(of_node(

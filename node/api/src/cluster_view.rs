@@ -1,11 +1,11 @@
 //! How the cluster stands, put together from what the table wants, what gossip hears and what the nodes report.
 //!
 //! Pure. Nothing here needs a quorum: what a silent node would know is 0, and who leads is only believed of a leader
-//! that answers.
+//! that answers, with a majority of its voters.
 
 use aiex_coordinator::{
-    ClusterStatus, GroupReport, Liveness, NodeEntry, NodeId, NodeReport, NodeState, ShardEntry,
-    ShardId,
+    ClusterStatus, GroupReport, Liveness, NodeEntry, NodeId, NodeReport, NodeState, Quorum,
+    ShardEntry, ShardId,
 };
 use aiex_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
@@ -61,6 +61,13 @@ impl ClusterView {
         };
         let suspects = nodes.iter().filter(|node| is_silent(node));
         let table = &self.status.table;
+        let metadata = self
+            .report(self.here)
+            .map(|here| self.quorum_of(&here.metadata.voters).margin());
+        let margins = shards
+            .iter()
+            .filter_map(|shard| shard.quorum_margin)
+            .chain(metadata);
         let mut cluster = v1::ClusterStatus {
             cluster_id: self.cluster_id.clone(),
             epoch: table.epoch,
@@ -73,6 +80,7 @@ impl ClusterView {
             suspects: suspects.map(|node| node.node_id.clone()).collect(),
             feature_level: table.feature_level,
             quorum: self.has_quorum(),
+            failures_tolerated: margins.min().map(|margin| margin.max(0).unsigned_abs()),
             paused: table.paused,
             answered_by: self.here.to_string(),
             nodes,
@@ -86,7 +94,8 @@ impl ClusterView {
     /// True when a shard has no leader although the nodes could choose one: it may have one in a moment.
     pub(crate) fn is_electing(&self) -> bool {
         let mut shards = self.shards().into_iter();
-        self.has_quorum() && shards.any(|shard| shard.leader_node.is_empty())
+        self.has_quorum()
+            && shards.any(|shard| shard.leader_node.is_empty() && shard.quorum_margin() >= 0)
     }
 
     /// The nodes that have reported their Raft groups, but not their own problems.
@@ -124,14 +133,15 @@ impl ClusterView {
             return false;
         };
         let metadata = &here.metadata;
-        let answering = metadata
-            .voters
-            .iter()
-            .filter(|node| self.report(**node).is_some());
+
         let is_led = metadata
             .leader
             .is_some_and(|leader| self.report(leader).is_some());
-        is_led && answering.count() * 2 > metadata.voters.len()
+        is_led && self.quorum_of(&metadata.voters).holds()
+    }
+
+    fn quorum_of<'v>(&self, voters: impl IntoIterator<Item = &'v NodeId>) -> Quorum {
+        Quorum::of(voters, |node| self.report(node).is_some())
     }
 
     fn shard_to_wire(&self, shard: ShardId, entry: &ShardEntry) -> v1::ShardStatus {
@@ -143,8 +153,20 @@ impl ClusterView {
             .max_by_key(|(_, group)| group.term);
         let newest = leading.or_else(|| replicas.iter().max_by_key(|(_, group)| group.term));
         let wanted: BTreeSet<NodeId> = entry.replicas.iter().copied().collect();
+        let quorum = match newest {
+            Some((_, group)) if !group.voters.is_empty() => self.quorum_of(&group.voters),
+            _ => self.quorum_of(&entry.holders),
+        };
+        let quorum_margin = Some(quorum.margin());
+        let remedy = if quorum.holds() {
+            String::new()
+        } else {
+            quorum.to_string()
+        };
         let Some((_, group)) = newest else {
             return v1::ShardStatus {
+                quorum_margin,
+                remedy,
                 shard: u32::from(shard.0),
                 replicas: names(&entry.holders),
                 wanted: names(&wanted),
@@ -163,7 +185,11 @@ impl ClusterView {
         };
         v1::ShardStatus {
             shard: u32::from(shard.0),
-            leader_node: leading.map_or_else(String::new, |(node, _)| node.to_string()),
+            quorum_margin,
+            remedy,
+            leader_node: leading
+                .filter(|_| quorum.holds())
+                .map_or_else(String::new, |(node, _)| node.to_string()),
             replicas: names(&group.voters),
             last_log_index: group.last_log_index,
             applied_index: group.applied_index,

@@ -72,6 +72,7 @@ impl<'a> OwnerSearch<'a> {
     /// A retryable refusal when there is no owner for too long, or when a relayed call came to the wrong node.
     pub(crate) async fn way(&mut self) -> Result<Way, Refusal> {
         loop {
+            self.peers.check_quorum(self.shard)?;
             self.asked = self.peers.owner(self.shard);
             let refusal = match self.asked {
                 Owner::Here => return Ok(Way::Here),
@@ -99,6 +100,9 @@ impl<'a> OwnerSearch<'a> {
             while [self.asked, Owner::Unknown].contains(&self.peers.owner(self.shard)) {
                 tokio::time::sleep(LAST_ANSWER).await;
                 self.look_up_owner().await;
+                if self.peers.check_quorum(self.shard).is_err() {
+                    return;
+                }
             }
             tokio::time::sleep(LAST_ANSWER).await;
         };

@@ -120,6 +120,21 @@ impl Services {
         u32::from(self.coordinator.shard_of(session.as_bytes()).0)
     }
 
+    /// The session that a request makes, or has made.
+    pub(crate) async fn new_session_id(
+        &self,
+        user: &str,
+        request_id: &str,
+    ) -> Result<SessionId, aiex_governance::Refusal> {
+        let derived = crate::grpc::caller::derived_session_id(user, request_id)?;
+        let session = self
+            .journal
+            .id_for_request(derived, aiex_governance::now_unix_ms())
+            .await?;
+        self.peers.check_quorum(self.journal.shard_of(session))?;
+        Ok(session)
+    }
+
     /// Begins to look for the node that works on a session.
     pub(crate) fn owner_search(&self, session: SessionId, caller: Caller) -> OwnerSearch<'_> {
         let shard = self.coordinator.shard_of(session.as_bytes());

@@ -94,9 +94,10 @@ fn set_cluster(view: &ClusterView) {
     for (name, help, value) in [
         ("aiex_cluster_quorum", "1 when this node reaches a majority", usize::from(cluster.quorum)),
         ("aiex_cluster_moves_paused", "1 when an operator has paused shard moves", usize::from(cluster.paused)),
+        ("aiex_cluster_failures_tolerated", "How many more nodes may fail", cluster.failures_tolerated() as usize),
         ("aiex_cluster_nodes", "Members", cluster.nodes.len()),
         ("aiex_cluster_nodes_silent", "Members that do not answer this node", cluster.suspects.len()),
-        ("aiex_cluster_shards_without_leader", "Shards without a leader", cluster.shards_without_leader.len()),
+        ("aiex_cluster_shards_without_leader", "Shards without a leader or a quorum", cluster.shards_without_leader.len()),
         ("aiex_cluster_shards_under_replicated", "Shards with too few live replicas", cluster.shards_under_replicated.len()),
         ("aiex_cluster_shards_moving", "Shards moving between nodes", cluster.shards_moving.len()),
         ("aiex_node_shards_led", "Shards that this node leads", node.shards_led as usize),

@@ -81,6 +81,13 @@ pub(crate) async fn render(viewer: &Viewer, url: &PageUrl) -> ConsolePage {
             page
         }
     });
+    let missing = Vec::from_iter(viewer.take_missing());
+    if !missing.is_empty() {
+        page.body = maud::html! {
+            p.notice role="status" { "Lists and counts are incomplete: " (missing.join("; ")) "." }
+            (page.body)
+        };
+    }
     page.requests = waiting
         .iter()
         .flatten()

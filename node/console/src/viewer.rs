@@ -8,7 +8,7 @@ use aiex_proto::v1;
 use axum::Router;
 use axum::extract::FromRequestParts;
 use http::request::Parts;
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -28,6 +28,8 @@ pub(crate) struct Viewer {
     pub(crate) patience: Duration,
     /// Set when something could not be read that may be there in a moment.
     pub(crate) is_incomplete: AtomicBool,
+    /// Why the lists on the page that is being drawn lack shards.
+    missing: Mutex<BTreeSet<String>>,
     from: Option<SocketAddr>,
     /// The calls that have an audit record already, with what they were about.
     recorded: Mutex<HashSet<(&'static str, String)>>,
@@ -47,6 +49,7 @@ impl FromRequestParts<Arc<NodeAccess>> for Viewer {
             me: Default::default(),
             patience: Duration::from_secs(1),
             is_incomplete: AtomicBool::new(false),
+            missing: Mutex::default(),
             from: parts.extensions.get().copied(),
             // the request's own record says who made it
             recorded: Mutex::new([("who_am_i", String::new())].into()),
@@ -112,6 +115,32 @@ impl Viewer {
                 .unwrap_or_else(late)
                 .inspect_err(|error| self.note(error)),
         )
+    }
+
+    /// Of the shards that have a quorum. The page names the others.
+    pub(crate) async fn sessions(
+        &self,
+        wanted: v1::FindSessionsRequest,
+    ) -> Fetched<v1::FindSessionsReply> {
+        let found = self
+            .find_sessions(v1::FindSessionsRequest {
+                allow_incomplete: true,
+                ..wanted
+            })
+            .await?;
+        self.note_missing(&found.missing);
+        Ok(found)
+    }
+
+    pub(crate) fn note_missing(&self, reasons: &[String]) {
+        self.missing
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .extend(reasons.iter().cloned());
+    }
+
+    pub(crate) fn take_missing(&self) -> BTreeSet<String> {
+        std::mem::take(&mut self.missing.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     pub(crate) fn note(&self, error: &PageError) {

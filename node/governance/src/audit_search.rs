@@ -12,17 +12,34 @@ use tokio::time::Instant;
 const SEARCH_FOR: Duration = Duration::from_secs(20);
 
 /// Shows `visit` the records from `since_unix_ms` on; it may answer with a later time before which nothing matters any
-/// more. True when the search ran out of time.
+/// more. True when the search ran out of time. With `missing`, shards without a quorum are named there and left out.
 pub async fn search(
     services: &NodeParts,
     mut since_unix_ms: i64,
+    mut missing: Option<&mut Vec<String>>,
     mut visit: impl FnMut(LoggedRecord, AuditRecord) -> Option<i64>,
 ) -> Result<bool, Refusal> {
     super::need_level(services)?;
     let (journal, begun, mut unread) = (&services.journal, Instant::now(), BinaryHeap::new());
-    services.security.trail.flush().await?;
+    let mut leave_out = |error: aiex_journal::Error| {
+        let Some(missing) = missing.as_mut().filter(|_| error.is_shard_down()) else {
+            return Err(error);
+        };
+        let reason = error.to_string();
+        if !missing.contains(&reason) {
+            missing.push(reason);
+        }
+        Ok(())
+    };
+    match services.security.trail.flush().await {
+        Err(aiex_audit_trail::Error::Log(error)) => leave_out(error)?,
+        flushed => flushed?,
+    }
     for log in 0..journal.audit_logs() {
-        unread.push((i64::MAX, log, journal.audit_tree(log).await?.size()));
+        match journal.audit_tree(log).await {
+            Ok(tree) => unread.push((i64::MAX, log, tree.size())),
+            Err(error) => leave_out(error)?,
+        }
     }
     while let Some((_, log, end)) = unread.pop().filter(|(newest, ..)| *newest >= since_unix_ms) {
         if begun.elapsed() > SEARCH_FOR {

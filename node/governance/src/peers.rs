@@ -16,6 +16,12 @@ pub trait Peers: Send + Sync {
         Box::pin(async {})
     }
 
+    /// # Errors
+    /// When the shard is known to have no quorum.
+    fn check_quorum(&self, _shard: ShardId) -> Result<(), Error> {
+        Ok(())
+    }
+
     /// The connection to another node, where its services answer as they do here.
     ///
     /// # Errors
@@ -27,6 +33,10 @@ pub trait Peers: Send + Sync {
 }
 
 impl Peers for Handle {
+    fn check_quorum(&self, shard: ShardId) -> Result<(), Error> {
+        Self::check_quorum(self, shard)
+    }
+
     fn owner(&self, shard: ShardId) -> Owner {
         Self::owner(self, shard)
     }

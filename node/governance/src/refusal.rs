@@ -183,6 +183,17 @@ impl From<aiex_coordinator::Error> for Refusal {
             E::NotLeader { .. } | E::Unavailable { .. } | E::OutcomeUnknown => {
                 Self::new(ErrorCode::Unavailable, message, "try again")
             }
+            E::ShardDown { .. } => Self::new(
+                ErrorCode::Unavailable,
+                message,
+                "see: aiex show cluster; for nodes that are lost for good, see docs/runbooks/lost-quorum.md",
+            ),
+            E::Removed { .. } => Self::new(
+                ErrorCode::Unavailable,
+                message,
+                "use another node's address",
+            ),
+            E::ChangeRefused { hint, .. } => Self::new(ErrorCode::Conflict, message, hint),
             E::RegistryFull { .. } => Self::new(
                 ErrorCode::LimitReached,
                 message,

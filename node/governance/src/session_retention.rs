@@ -119,6 +119,12 @@ async fn own_older_than(
         rank: Reverse(moment),
         session: SessionId::from_bytes([0; 16]),
     });
+    let cluster = &services.coordinator;
+    let table = cluster.table();
+    let shards = table.shards().map(|(shard, _)| shard);
+    let led = Vec::from_iter(shards.filter(|shard| {
+        cluster.owner(*shard) == Owner::Here && cluster.check_quorum(*shard).is_ok()
+    }));
     while after.is_some() {
         let query = SessionQuery {
             include_archived: state == "archived",
@@ -130,19 +136,8 @@ async fn own_older_than(
             limit: PAGE_SESSIONS,
             ..SessionQuery::default()
         };
-        let page = services.journal.find(query).await?;
-        let is_ours = |session: &SessionId| {
-            services
-                .coordinator
-                .owner(services.journal.shard_of(*session))
-                == Owner::Here
-        };
-        found.extend(
-            page.sessions
-                .into_iter()
-                .map(|(session, _)| session)
-                .filter(is_ours),
-        );
+        let page = services.journal.find_in(led.clone(), query).await?;
+        found.extend(page.sessions.into_iter().map(|(session, _)| session));
         after = page.next;
     }
     Ok(found)

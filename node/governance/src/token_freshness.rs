@@ -55,6 +55,9 @@ impl TokenFreshness {
 impl NodeParts {
     /// Tells who presents a token for `action`, and tells the call's audit record.
     pub async fn authenticate(&self, token: &str, action: Action) -> Result<Principal, Refusal> {
+        if action != Action::ClusterRead {
+            self.coordinator.check_member()?;
+        }
         // operators must see what is wrong
         if self.journal.is_audited()
             && !matches!(

@@ -6,7 +6,7 @@
 
 use crate::entry::{ApplyResult, Resealed, from_bytes, to_bytes};
 use aiex_audit::{Frontier, Leaf, TILE_WIDTH, leaf_hash};
-use aiex_coordinator::{StateReader, StateTx};
+use aiex_coordinator::{ReadFailed, StateReader, StateTx};
 use aiex_security::data_key_of;
 use serde::{Deserialize, Serialize};
 
@@ -36,29 +36,29 @@ pub(crate) struct Resealing {
     pub(crate) end: u64,
 }
 
-pub(crate) fn resealing(state: &dyn StateReader) -> Resealing {
-    state
-        .get(RESEALING)
+pub(crate) fn resealing(state: &dyn StateReader) -> Result<Resealing, ReadFailed> {
+    Ok(state
+        .try_get(RESEALING)?
         .and_then(|stored| from_bytes(&stored))
-        .unwrap_or_default()
+        .unwrap_or_default())
 }
 
 /// False when one of these records of the data key is under a retired version.
-pub(crate) fn accepts(state: &dyn StateReader, records: &[&[u8]]) -> bool {
-    let oldest = resealing(state).version;
+pub(crate) fn accepts(state: &dyn StateTx, records: &[&[u8]]) -> bool {
+    let oldest = resealing(state).unwrap_or_default().version;
     let mut records = records
         .iter()
         .filter_map(|stored| from_bytes::<SealedRecord<'_>>(stored));
     records.all(|record| data_key_of(record.body) >= oldest)
 }
 
-pub(crate) fn has_batch(state: &dyn StateReader, batch: &str) -> bool {
+pub(crate) fn has_batch(state: &dyn StateTx, batch: &str) -> bool {
     state.get(&[BATCHES, batch.as_bytes()].concat()).is_some()
 }
 
 pub(crate) fn retire_data_keys(tx: &mut dyn StateTx, version: u32) -> ApplyResult {
-    if version > resealing(tx).version {
-        let (next, end) = (0, size(tx));
+    if version > resealing(tx).unwrap_or_default().version {
+        let (next, end) = (0, size(tx).unwrap_or_default());
         tx.put(RESEALING, &to_bytes(&Resealing { version, next, end }));
     }
     ApplyResult::Done
@@ -66,7 +66,7 @@ pub(crate) fn retire_data_keys(tx: &mut dyn StateTx, version: u32) -> ApplyResul
 
 /// Takes effect if it goes on where the last one ended. No leaf changes, and a body that has expired stays away.
 pub(crate) fn reseal(tx: &mut dyn StateTx, page: &Resealed<'_>) -> ApplyResult {
-    let known = resealing(tx);
+    let known = resealing(tx).unwrap_or_default();
     if (known.version, known.next) != (page.version, page.first) {
         return ApplyResult::Refused;
     }
@@ -85,12 +85,12 @@ pub(crate) fn reseal(tx: &mut dyn StateTx, page: &Resealed<'_>) -> ApplyResult {
 }
 
 pub(crate) fn append(tx: &mut dyn StateTx, records: &[&[u8]]) {
-    let mut size = size(tx);
+    let mut size = size(tx).unwrap_or_default();
     for record in records {
         tx.put(&numbered(RECORDS, size), record);
         size += 1;
         if size.is_multiple_of(TILE_WIDTH)
-            && let Some(tree) = grown(tx, size - TILE_WIDTH, size)
+            && let Some(tree) = grown(tx, size - TILE_WIDTH, size).unwrap_or_default()
         {
             tx.put(&numbered(FRONTIERS, size), &to_bytes(&tree));
         }
@@ -108,7 +108,7 @@ pub(crate) fn append_once(tx: &mut dyn StateTx, batch: &str, records: &[&[u8]]) 
 
 /// Drops bodies from the oldest on, up to the first record that is not older; refused when there is none.
 pub(crate) fn expire(tx: &mut dyn StateTx, before_unix_ms: i64, tombstone: &[u8]) -> ApplyResult {
-    let (first, mut has_dropped) = (number(tx, UNEXPIRED), false);
+    let (first, mut has_dropped) = (number(tx, UNEXPIRED).unwrap_or_default(), false);
     let mut next = first;
     while next < first + EXPIRED_AT_ONCE
         && let Some(stored) = tx.get(&numbered(RECORDS, next))
@@ -135,47 +135,60 @@ pub(crate) fn expire(tx: &mut dyn StateTx, before_unix_ms: i64, tombstone: &[u8]
     ApplyResult::Done
 }
 
-pub(crate) fn size(state: &dyn StateReader) -> u64 {
+pub(crate) fn size(state: &dyn StateReader) -> Result<u64, ReadFailed> {
     number(state, SIZE)
 }
 
 /// The tree of the first `size` records; `None` when there are fewer.
-pub(crate) fn tree_at(state: &dyn StateReader, size: u64) -> Option<Frontier> {
-    Some(grown(state, size - size % TILE_WIDTH, size)?.0)
+pub(crate) fn tree_at(state: &dyn StateReader, size: u64) -> Result<Option<Frontier>, ReadFailed> {
+    Ok(grown(state, size - size % TILE_WIDTH, size)?.map(|(tree, _)| tree))
 }
 
 /// The newest time among them. A log is in the order of arrival, and records of a node that was cut off come late.
-pub(crate) fn newest_at(state: &dyn StateReader, size: u64) -> Option<i64> {
-    Some(grown(state, size - size % TILE_WIDTH, size)?.1)
+pub(crate) fn newest_at(state: &dyn StateReader, size: u64) -> Result<Option<i64>, ReadFailed> {
+    Ok(grown(state, size - size % TILE_WIDTH, size)?.map(|(_, newest)| newest))
 }
 
 /// Encoded [`SealedRecord`]s.
-pub(crate) fn records(state: &dyn StateReader, first: u64, count: u64) -> Vec<Vec<u8>> {
+pub(crate) fn records(
+    state: &dyn StateReader,
+    first: u64,
+    count: u64,
+) -> Result<Vec<Vec<u8>>, ReadFailed> {
     if count == 0 {
-        return Vec::new();
+        return Ok(Vec::new());
     }
-    let pairs = state.scan_prefix(RECORDS, &numbered(RECORDS, first), count as usize);
-    pairs.into_iter().map(|(_, record)| record).collect()
+    let pairs = state.try_scan(RECORDS, &numbered(RECORDS, first), count as usize)?;
+    Ok(pairs.into_iter().map(|(_, record)| record).collect())
 }
 
-fn grown(state: &dyn StateReader, from: u64, to: u64) -> Option<(Frontier, i64)> {
-    let (mut tree, mut newest) = match from {
-        0 => (Frontier::default(), i64::MIN),
-        _ => from_bytes(&state.get(&numbered(FRONTIERS, from))?)?,
+fn grown(
+    state: &dyn StateReader,
+    from: u64,
+    to: u64,
+) -> Result<Option<(Frontier, i64)>, ReadFailed> {
+    let start = match from {
+        0 => Some((Frontier::default(), i64::MIN)),
+        _ => state
+            .try_get(&numbered(FRONTIERS, from))?
+            .and_then(|stored| from_bytes(&stored)),
     };
-    for stored in records(state, from, to - from) {
-        let leaf = from_bytes::<SealedRecord<'_>>(&stored)?.leaf;
-        tree.push(leaf_hash(leaf));
-        newest = newest.max(Leaf::parse(leaf)?.at_unix_ms);
-    }
-    (tree.size() == to).then_some((tree, newest))
+    let records = records(state, from, to - from)?;
+    Ok(start.and_then(|(mut tree, mut newest)| {
+        for stored in records {
+            let leaf = from_bytes::<SealedRecord<'_>>(&stored)?.leaf;
+            tree.push(leaf_hash(leaf));
+            newest = newest.max(Leaf::parse(leaf)?.at_unix_ms);
+        }
+        (tree.size() == to).then_some((tree, newest))
+    }))
 }
 
-fn number(state: &dyn StateReader, key: &[u8]) -> u64 {
-    state
-        .get(key)
+fn number(state: &dyn StateReader, key: &[u8]) -> Result<u64, ReadFailed> {
+    Ok(state
+        .try_get(key)?
         .and_then(|stored| from_bytes(&stored))
-        .unwrap_or_default()
+        .unwrap_or_default())
 }
 
 fn numbered(kind: &[u8], number: u64) -> Vec<u8> {
@@ -216,11 +229,17 @@ mod tests {
         let done = results.map(|page| reseal(&mut state, &page) == ApplyResult::Done);
         assert_eq!(done, [false, false, true, false]);
         assert_eq!(
-            records(&state, 0, 2),
+            records(&state, 0, 2).unwrap(),
             [stored(first, b""), stored(second, b"new")]
         );
         retire_data_keys(&mut state, 2);
-        assert_eq!((resealing(&state).next, resealing(&state).end), (2, 2));
+        assert_eq!(
+            (
+                resealing(&state).unwrap().next,
+                resealing(&state).unwrap().end
+            ),
+            (2, 2)
+        );
     }
 
     #[test]
@@ -244,6 +263,7 @@ mod tests {
         assert_eq!(expire(&mut state, 300, &tombstone), ApplyResult::Refused);
         assert_eq!(
             records(&state, 0, 600)
+                .unwrap()
                 .iter()
                 .filter(|it| it.ends_with(b"body"))
                 .count(),
@@ -251,12 +271,12 @@ mod tests {
         );
         for size in [1, 255, 256, 257, 512, 520] {
             assert_eq!(
-                tree_at(&state, size).as_ref(),
+                tree_at(&state, size).unwrap().as_ref(),
                 Some(&trees[size as usize - 1])
             );
         }
-        assert_eq!(tree_at(&state, 522), None);
+        assert_eq!(tree_at(&state, 522).unwrap(), None);
         append(&mut state, &[&stored("1 came.late - digest")[..]; 300]);
-        assert_eq!(newest_at(&state, 800), Some(600));
+        assert_eq!(newest_at(&state, 800).unwrap(), Some(600));
     }
 }

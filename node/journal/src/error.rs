@@ -42,6 +42,11 @@ pub enum Error {
 }
 
 impl Error {
+    /// True when a shard is known to have no quorum.
+    pub const fn is_shard_down(&self) -> bool {
+        matches!(self, Self::Shard(aiex_coordinator::Error::ShardDown { .. }))
+    }
+
     pub(crate) fn damaged(
         session: SessionId,
         what: impl Into<String>,
@@ -82,5 +87,11 @@ impl From<Error> for StoreError {
             | Error::Task(_)
             | Error::NotPurged { .. } => Self::Unavailable(error.to_string()),
         }
+    }
+}
+
+impl From<aiex_coordinator::ReadFailed> for Error {
+    fn from(error: aiex_coordinator::ReadFailed) -> Self {
+        Self::Shard(error.into())
     }
 }

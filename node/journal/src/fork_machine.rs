@@ -5,7 +5,7 @@
 
 use crate::entry::{ApplyResult, from_bytes, to_bytes};
 use crate::record_key;
-use aiex_coordinator::{StateReader, StateTx};
+use aiex_coordinator::{ReadFailed, StateReader, StateTx};
 use aiex_session::{Seq, SessionId};
 use serde::{Deserialize, Serialize};
 
@@ -21,15 +21,23 @@ pub(crate) struct SharedRange {
     pub(crate) sealed: Vec<u8>,
 }
 
-pub(crate) fn shared_range(state: &dyn StateReader, fork: SessionId) -> Option<SharedRange> {
-    from_bytes(&state.get(&record_key::shared_range(fork))?)
+pub(crate) fn shared_range(
+    state: &dyn StateReader,
+    fork: SessionId,
+) -> Result<Option<SharedRange>, ReadFailed> {
+    Ok(state
+        .try_get(&record_key::shared_range(fork))?
+        .and_then(|stored| from_bytes(&stored)))
 }
 
 /// One of the forks that read events of this session.
-pub(crate) fn first_fork(state: &dyn StateReader, parent: SessionId) -> Option<SessionId> {
+pub(crate) fn first_fork(
+    state: &dyn StateReader,
+    parent: SessionId,
+) -> Result<Option<SessionId>, ReadFailed> {
     let prefix = record_key::forks(parent);
-    let (key, _) = state.scan_prefix(&prefix, &[], 1).pop()?;
-    record_key::session_after(&prefix, &key)
+    let first = state.try_scan(&prefix, &[], 1)?.pop();
+    Ok(first.and_then(|(key, _)| record_key::session_after(&prefix, &key)))
 }
 
 pub(crate) fn link(tx: &mut dyn StateTx, fork: SessionId, range: &SharedRange) {
@@ -39,7 +47,7 @@ pub(crate) fn link(tx: &mut dyn StateTx, fork: SessionId, range: &SharedRange) {
 }
 
 pub(crate) fn unlink(tx: &mut dyn StateTx, fork: SessionId) {
-    if let Some(range) = shared_range(tx, fork) {
+    if let Some(range) = shared_range(tx, fork).unwrap_or_default() {
         tx.delete(&record_key::shared_range(fork));
         tx.delete(&record_key::fork(SessionId::from_bytes(range.parent), fork));
     }
@@ -53,7 +61,9 @@ pub(crate) fn copy_shared(
     events: &[&[u8]],
 ) -> ApplyResult {
     let next = first.saturating_add(events.len() as Seq);
-    let range = shared_range(tx, fork).filter(|it| it.first == first && next <= it.last + 1);
+    let range = shared_range(tx, fork)
+        .unwrap_or_default()
+        .filter(|it| it.first == first && next <= it.last + 1);
     let Some(mut range) = range else {
         return ApplyResult::Refused;
     };

@@ -1,26 +1,31 @@
 //! A shard's state as a plain map, for the tests of what reads and writes it.
 
-use aiex_coordinator::{StateReader, StateTx};
+use aiex_coordinator::{ReadFailed, StateReader, StateTx};
 use std::collections::BTreeMap;
 
 #[derive(Default, Clone, PartialEq, Debug)]
 pub(crate) struct Map(pub(crate) BTreeMap<Vec<u8>, Vec<u8>>);
 
 impl StateReader for Map {
-    fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
-        self.0.get(key).cloned()
+    fn try_get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, ReadFailed> {
+        Ok(self.0.get(key).cloned())
     }
 
-    fn scan_prefix(&self, prefix: &[u8], start: &[u8], limit: usize) -> Vec<(Vec<u8>, Vec<u8>)> {
+    fn try_scan(
+        &self,
+        prefix: &[u8],
+        start: &[u8],
+        limit: usize,
+    ) -> Result<Vec<(Vec<u8>, Vec<u8>)>, ReadFailed> {
         let from = prefix.max(start).to_vec();
         let pairs = self
             .0
             .range(from..)
             .take_while(|(key, _)| key.starts_with(prefix));
-        pairs
+        Ok(pairs
             .take(limit)
             .map(|(key, value)| (key.clone(), value.clone()))
-            .collect()
+            .collect())
     }
 }
 

@@ -8,9 +8,11 @@ mod audit_resealing;
 mod finding;
 mod garbage;
 mod listing;
+mod new_ids;
 mod ownership;
 mod read;
 mod rotation;
+mod shard_lists;
 mod shared_events;
 mod snapshots;
 mod unfinished;
@@ -24,7 +26,7 @@ use crate::error::Error;
 use crate::metrics as names;
 use crate::record_key;
 use crate::sealed_blob::SealedBlobs;
-use crate::session_index::SessionIndex;
+
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_coordinator::{Handle, ShardId, StateReader};
 use aiex_security::MasterKey;
@@ -53,7 +55,7 @@ pub struct SessionStore {
     blobs: SealedBlobs,
     /// Each session's line in a list, as of its `head_seq`.
     summaries: moka::sync::Cache<SessionId, Arc<std::sync::Mutex<SessionSummary>>>,
-    indexes: std::sync::Mutex<BTreeMap<ShardId, Arc<Mutex<SessionIndex>>>>,
+    indexes: std::sync::Mutex<BTreeMap<ShardId, shard_lists::KeptIndex>>,
     turnstiles: Vec<Mutex<()>>,
     claims: Claims,
 }
@@ -186,7 +188,11 @@ impl EventStore for SessionStore {
     }
 
     fn find(&self, query: SessionQuery) -> StoreFuture<'_, SessionPage> {
-        Box::pin(async move { self.find_sessions(query).await.map_err(refused) })
+        Box::pin(async move {
+            self.find_in(self.all_shards(), query)
+                .await
+                .map_err(refused)
+        })
     }
 
     fn snapshot(&self, session: SessionId, until: Seq) -> StoreFuture<'_, Option<Vec<u8>>> {
@@ -238,7 +244,7 @@ fn refused(error: Error) -> StoreError {
 }
 
 fn stored_head(state: &dyn StateReader, session: SessionId) -> Result<Seq, Error> {
-    let Some(bytes) = state.get(&record_key::head(session)) else {
+    let Some(bytes) = state.try_get(&record_key::head(session))? else {
         return Ok(0);
     };
     let head: Option<crate::entry::Head> = crate::entry::from_bytes(&bytes);
@@ -254,7 +260,7 @@ fn stored_keys(
     session: SessionId,
 ) -> Result<Option<Arc<SessionKeys>>, Error> {
     // the shard first: keys in memory may have been destroyed since
-    match state.get(&record_key::wrapped_key(session)) {
+    match state.try_get(&record_key::wrapped_key(session))? {
         Some(record) => ring
             .opened(session)
             .map_or_else(|| ring.open(session, &record), Ok)

@@ -11,7 +11,7 @@ use crate::entry::{
 use crate::fork_machine::{self, SharedRange};
 use crate::session_keys::wrapper_of;
 use crate::{audit_machine, change_feed, record_key, snapshot_machine};
-use aiex_coordinator::{StateMachine, StateReader, StateTx};
+use aiex_coordinator::{StateMachine, StateTx};
 use aiex_session::{APPEND_EVENTS_MAX, DEDUPE_REQUESTS_MAX, SessionId, UNCLAIMED, UNNAMED};
 
 /// Records of each kind that one entry deletes.
@@ -78,13 +78,13 @@ impl StateMachine for SessionMachine {
         to_bytes(&reply)
     }
 
-    fn accepts(&self, state: &dyn StateReader, entry: &[u8]) -> bool {
+    fn accepts(&self, state: &dyn StateTx, entry: &[u8]) -> bool {
         from_bytes(entry).is_none_or(|entry| !is_under_retired_data_key(state, &entry))
     }
 }
 
 /// A repeat is not: its answer must not depend on what happened since.
-fn is_under_retired_data_key(state: &dyn StateReader, entry: &Entry<'_>) -> bool {
+fn is_under_retired_data_key(state: &dyn StateTx, entry: &Entry<'_>) -> bool {
     match entry {
         Entry::Audit { batch, records } => {
             !audit_machine::accepts(state, records) && !audit_machine::has_batch(state, batch)
@@ -112,7 +112,10 @@ fn erase(tx: &mut dyn StateTx, session: SessionId, tombstone: &[u8]) -> ApplyRes
     let Some(head) = stored::<Head>(tx, &record_key::head(session)) else {
         return ApplyResult::Refused;
     };
-    if fork_machine::first_fork(tx, session).is_some() {
+    if fork_machine::first_fork(tx, session)
+        .unwrap_or_default()
+        .is_some()
+    {
         return ApplyResult::Refused;
     }
     if head.owner_epoch != u64::MAX {

@@ -5,7 +5,7 @@
 
 use crate::entry::{ApplyResult, from_bytes, to_bytes};
 use crate::record_key;
-use aiex_coordinator::{StateReader, StateTx};
+use aiex_coordinator::{ReadFailed, StateReader, StateTx};
 use aiex_session::{Seq, SessionId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ pub(crate) fn keep(
     if tx.get(&record_key::wrapped_key(session)).is_none() {
         return ApplyResult::Refused;
     }
-    let mut kept = kept(tx, session);
+    let mut kept = kept(tx, session).unwrap_or_default();
     let place = kept.taken.trailing_zeros() as u8;
     kept.taken += 1;
     kept.heads.insert(place, head);
@@ -36,24 +36,30 @@ pub(crate) fn keep(
 }
 
 /// The newest that covers no event after `until`.
-pub(crate) fn newest(state: &dyn StateReader, session: SessionId, until: Seq) -> Option<Vec<u8>> {
-    let heads = kept(state, session).heads.into_iter();
-    let (place, _) = heads
+pub(crate) fn newest(
+    state: &dyn StateReader,
+    session: SessionId,
+    until: Seq,
+) -> Result<Option<Vec<u8>>, ReadFailed> {
+    let heads = kept(state, session)?.heads.into_iter();
+    let newest = heads
         .filter(|(_, head)| *head <= until)
-        .max_by_key(|(_, head)| *head)?;
-    state.get(&record_key::snapshot(session, place))
+        .max_by_key(|(_, head)| *head);
+    newest.map_or(Ok(None), |(place, _)| {
+        state.try_get(&record_key::snapshot(session, place))
+    })
 }
 
 pub(crate) fn delete(tx: &mut dyn StateTx, session: SessionId) {
-    for place in kept(tx, session).heads.into_keys() {
+    for place in kept(tx, session).unwrap_or_default().heads.into_keys() {
         tx.delete(&record_key::snapshot(session, place));
     }
     tx.delete(&record_key::snapshots(session));
 }
 
-fn kept(state: &dyn StateReader, session: SessionId) -> KeptSnapshots {
-    let stored = state.get(&record_key::snapshots(session));
-    stored.and_then(|it| from_bytes(&it)).unwrap_or_default()
+fn kept(state: &dyn StateReader, session: SessionId) -> Result<KeptSnapshots, ReadFailed> {
+    let stored = state.try_get(&record_key::snapshots(session))?;
+    Ok(stored.and_then(|it| from_bytes(&it)).unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -68,11 +74,11 @@ mod tests {
         for head in 1..=1000 {
             keep(&mut state, id, head, &to_bytes(&head));
             for until in (1..=head).rev().step_by(37) {
-                let found: Seq = from_bytes(&newest(&state, id, until).unwrap()).unwrap();
+                let found: Seq = from_bytes(&newest(&state, id, until).unwrap().unwrap()).unwrap();
                 assert!(found <= until && head - found <= 4 * (head - until));
             }
         }
-        assert_eq!(newest(&state, id, 0), None);
+        assert_eq!(newest(&state, id, 0).unwrap(), None);
         assert_eq!(state.0.len(), 2 + 11);
         delete(&mut state, id);
         assert_eq!(state.0.len(), 1);

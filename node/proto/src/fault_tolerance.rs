@@ -1,6 +1,6 @@
 //! What a cluster can still bear without one of its nodes, in the words of the CLI and the console.
 
-use crate::v1::ClusterStatus;
+use crate::v1::{ClusterStatus, ShardStatus};
 
 impl ClusterStatus {
     /// For a node that is drained, which is done before it is stopped.
@@ -9,22 +9,55 @@ impl ClusterStatus {
             .shards
             .iter()
             .filter(|it| it.replicas.iter().any(|it| it == node));
-        let spare = held.map(|it| {
-            let others = it
-                .replicas
-                .iter()
-                .filter(|it| *it != node && !self.suspects.contains(it));
-            others.count().checked_sub(it.replicas.len() / 2 + 1)
-        });
-        match spare.min()? {
-            None => Some(format!(
+        let drained = self
+            .nodes
+            .iter()
+            .filter(|other| other.state == "draining" && other.node_id != node);
+        let drained = Vec::from_iter(drained.map(|other| other.node_id.as_str()));
+        let margin_without = |others: &[&str]| {
+            held.clone()
+                .map(|shard| {
+                    let stopped = shard.replicas.iter().filter(|replica| {
+                        (*replica == node || others.contains(&replica.as_str()))
+                            && !self.suspects.contains(replica)
+                    });
+                    self.quorum_margin(shard) - stopped.count() as i32
+                })
+                .min()
+        };
+        match margin_without(&[])? {
+            ..0 => Some(format!(
                 "stopping {node} now makes sessions unavailable: their shards need it for a quorum"
             )),
-            Some(0) => Some(format!(
+            _ if margin_without(&drained)? < 0 => Some(format!(
+                "stopping {node} together with the drained {} makes sessions unavailable: they share shards",
+                drained.join(", ")
+            )),
+            0 => Some(format!(
                 "while {node} is stopped, its shards tolerate no further failure"
             )),
-            Some(_) => None,
+            1.. => None,
         }
+    }
+
+    /// A node before 0.5.0 does not say it.
+    fn quorum_margin(&self, shard: &ShardStatus) -> i32 {
+        let silent = shard
+            .replicas
+            .iter()
+            .filter(|replica| self.suspects.contains(replica));
+        shard
+            .quorum_margin
+            .unwrap_or_else(|| (shard.replicas.len() as i32 - 1) / 2 - silent.count() as i32)
+    }
+
+    /// As "1 more node failure".
+    pub fn tolerance(&self) -> Option<String> {
+        Some(match self.failures_tolerated? {
+            0 => "no further node failure".to_owned(),
+            1 => "1 more node failure".to_owned(),
+            count => format!("{count} more node failures"),
+        })
     }
 
     /// For a node that is decommissioned.
@@ -73,6 +106,13 @@ mod tests {
         assert_eq!(
             [cluster.stop_warning("n4"), cluster.removal_warning("n1")],
             [None, None]
+        );
+        cluster.nodes[1].state = "draining".into();
+        assert!(
+            cluster
+                .stop_warning("n1")
+                .unwrap()
+                .contains("drained n2 makes")
         );
         (cluster.suspects, cluster.nodes[1].state) = (vec!["n2".into()], "dead".into());
         assert!(cluster.stop_warning("n1").unwrap().contains("unavailable"));

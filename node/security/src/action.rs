@@ -77,7 +77,7 @@ actions! {
     /// Sees nodes and shards.
     ClusterRead = "cluster.read" ["Cluster/ShowNode", "Cluster/ListNodes", "Cluster/ListShards", "Cluster/ShowCluster", "Cluster/ShowMetrics"];
     /// Drains and decommissions nodes, and changes what holds for all.
-    ClusterOperate = "cluster.operate" ["Cluster/DrainNode", "Cluster/DecommissionNode", "Cluster/SetCluster", "Cluster/InspectNode", "Budgets/ReleaseBudgets"];
+    ClusterOperate = "cluster.operate" ["Cluster/DrainNode", "Cluster/DecommissionNode", "Cluster/SetCluster", "Cluster/RestoreQuorum", "Cluster/InspectNode", "Budgets/ReleaseBudgets"];
     /// Takes a copy of the whole cluster, its contents encrypted.
     ClusterBackup = "cluster.backup" ["Admin/Backup"];
     /// Sees which models can be asked.

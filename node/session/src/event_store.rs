@@ -191,6 +191,7 @@ pub trait EventStore: Send + Sync + 'static {
             Ok(SessionPage {
                 sessions: found,
                 next,
+                missing: Vec::new(),
             })
         })
     }

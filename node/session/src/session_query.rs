@@ -2,15 +2,17 @@
 
 use crate::projections::SessionSummary;
 use aiex_contract::SessionId;
+use serde::{Deserialize, Serialize};
 use std::borrow::Borrow;
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-/// A condition that no index knows.
+/// A condition that no index knows. The node that was asked tests it, after the shards have answered.
 pub type SummaryFilter = Arc<dyn Fn(&SessionSummary) -> bool + Send + Sync>;
 
 /// One page of a list. The default asks for all sessions.
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(default)]
 pub struct SessionQuery {
     /// Of one of these projects; empty: of any.
     pub projects: Vec<String>,
@@ -22,6 +24,11 @@ pub struct SessionQuery {
     /// Only those in a turn, whether or not it waits.
     pub only_in_turn: bool,
     pub order: ListOrder,
+    /// In lower case. Each stands in the title, last request, owner or project.
+    pub words: Vec<String>,
+    /// Leaves out shards without a quorum, where the query would fail; see [`SessionPage::missing`].
+    pub allows_incomplete: bool,
+    #[serde(skip)]
     pub filter: Option<SummaryFilter>,
     /// Where the page before ended.
     pub after: Option<ListPlace>,
@@ -37,6 +44,8 @@ impl Default for SessionQuery {
             only_waiting: false,
             only_in_turn: false,
             order: ListOrder::LastChanged,
+            words: Vec::new(),
+            allows_incomplete: false,
             filter: None,
             after: None,
             limit: usize::MAX,
@@ -45,7 +54,7 @@ impl Default for SessionQuery {
 }
 
 /// What comes first in a list. An order by cost leaves out the sessions that cost nothing.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum ListOrder {
     LastChanged,
     Cost,
@@ -54,7 +63,7 @@ pub enum ListOrder {
 }
 
 /// A place in a list.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ListPlace {
     /// The time of the last change, or the cost.
     pub rank: Reverse<i64>,
@@ -83,6 +92,8 @@ pub struct SessionPage {
     pub sessions: Vec<(SessionId, SessionSummary)>,
     /// For [`SessionQuery::after`]; `None` when no more match.
     pub next: Option<ListPlace>,
+    /// Why shards are left out, one line each.
+    pub missing: Vec<String>,
 }
 
 impl SessionQuery {
@@ -109,11 +120,23 @@ impl SessionQuery {
             && (!self.only_waiting || summary.state() == "waiting")
             && (self.projects.is_empty() || self.projects.contains(&summary.project))
             && (self.subjects.is_empty() || summary.subjects().any(is_subject))
+            && summary.has_words(&self.words, true)
             && self.filter.as_ref().is_none_or(|filter| filter(summary))
     }
 }
 
 impl SessionSummary {
+    /// See [`SessionQuery::words`].
+    pub fn has_words(&self, words: &[String], also_in_request: bool) -> bool {
+        if words.is_empty() {
+            return true;
+        }
+        let request = if also_in_request { &*self.preview } else { "" };
+        let text =
+            format!("{} {request} {} {}", self.title, self.owner, self.project).to_lowercase();
+        words.iter().all(|word| text.contains(word))
+    }
+
     /// Its owner, its members, and those whom an approval asks.
     pub fn subjects(&self) -> impl Iterator<Item = String> {
         let asked = self.access.approvals.values();

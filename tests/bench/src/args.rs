@@ -171,6 +171,8 @@ pub(crate) enum Measurement {
     Cluster,
     /// Three times the saturating load, beside etcd
     Overload,
+    /// Lists on seven nodes, also beside a frozen one; memory over 10,000 turns
+    Larger,
     /// Writes while twenty people open the heaviest pages
     Pages,
     /// 200 sessions at work on three nodes, beside those of --earlier
@@ -226,6 +228,7 @@ impl fmt::Display for Measurement {
             Self::Retrieval => "retrieval",
             Self::Cluster => "cluster",
             Self::Overload => "overload",
+            Self::Larger => "larger",
             Self::Pages => "pages",
             Self::Working => "working",
             Self::Repeats => "repeats",

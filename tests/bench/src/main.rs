@@ -150,6 +150,7 @@ fn run(measurement: Measurement, bench: &Bench, report: &mut Report) -> anyhow::
         Measurement::Retrieval => retrieval::measure(bench, report),
         Measurement::Cluster => cluster::measure(bench, report),
         Measurement::Overload => cluster::overload::measure(bench, report),
+        Measurement::Larger => cluster::larger::measure(bench, report),
         Measurement::Pages => cluster::measure_pages(bench, report),
         Measurement::Working => turns::measure_working(bench, report),
         Measurement::Repeats => cluster::measure_repeats(bench, report),

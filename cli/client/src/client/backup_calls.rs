@@ -14,6 +14,8 @@ pub struct BackupEnd {
     pub incremental: bool,
     /// For the next increment; empty below feature level 4, where every backup is whole.
     pub cursor: Bytes,
+    /// Why shards are left out, where the request allowed that.
+    pub missing: Vec<String>,
 }
 
 impl Client {
@@ -39,11 +41,16 @@ impl Client {
         let wanted = BackupRequest {
             chained: true,
             after,
+            allow_incomplete: false,
         };
         self.stream_backup(wanted, sink).await
     }
 
-    async fn stream_backup(
+    /// Takes any kind of backup.
+    ///
+    /// # Errors
+    /// As [`Client::backup`].
+    pub async fn stream_backup(
         &self,
         wanted: BackupRequest,
         mut sink: impl FnMut(Bytes) -> Result<(), Error>,
@@ -58,6 +65,7 @@ impl Client {
         while let Some(chunk) = chunks.next().await {
             let chunk = chunk?;
             (end.incremental, end.cursor) = (chunk.incremental, chunk.cursor);
+            end.missing = chunk.missing;
             sink(chunk.data)?;
         }
         Ok(end)

@@ -55,22 +55,19 @@ async fn many_refused_calls_share_one_budget_of_retries() {
 }
 
 #[tokio::test]
-async fn a_full_queue_holds_back_only_its_own_method() {
+async fn a_frozen_node_is_overtaken_although_its_kernel_accepts() {
     let node = TestNode::start().await;
-    let client = node.client().await;
-    let mut held = Vec::new();
-    for _ in 0..crate::call_queue::IN_FLIGHT_MAX {
-        held.push(client.queue().enter("list").await);
-    }
-    let mut listing = std::pin::pin!(client.list(list()));
-    tokio::select! {
-        biased;
-        listed = &mut listing => panic!("a list was sent: {listed:?}"),
-        got = client.get(GetSessionRequest::default()) => assert_eq!(got.unwrap_err().code, ErrorCode::NotFound),
-    }
-    assert_eq!(node.log().unary_calls, 1);
-    held.pop();
-    listing.await.expect("a list");
+    let frozen = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoints = Endpoints::parse(&format!(
+        "{},{}",
+        frozen.local_addr().unwrap(),
+        node.address
+    ))
+    .unwrap();
+    let client = Client::connect(endpoints.clone(), Token::new("t").unwrap())
+        .await
+        .unwrap();
+    assert_eq!(client.node_address().await, endpoints.addresses()[1]);
 }
 
 #[tokio::test]

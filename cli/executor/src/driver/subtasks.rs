@@ -168,7 +168,8 @@ impl<F: Frontend> Driver<F> {
             title: format!("{SUBTASK_TITLE}{}", task.headline()),
             project: tree.project.clone(),
         };
-        let created = self.client.create(request).await?;
+        let client = self.client.for_running_turn();
+        let created = client.create(request).await?;
         let session_id = created.session_id;
         let place = WorkingTree {
             project: &tree.project,
@@ -177,7 +178,7 @@ impl<F: Frontend> Driver<F> {
             state: &self.config.state,
             person: &tree.person,
         };
-        let (workspace_id, _) = send_sources(&self.client, place, &|_| {}).await?;
+        let (workspace_id, _) = send_sources(&client, place, &|_| {}).await?;
         let events = self.events_of(&session_id).await?;
         let has_begun = events.iter().any(|it| it.r#type == "turn_started");
         let prompt = (!has_begun).then(|| Prompt {

@@ -60,7 +60,7 @@ async fn add(group: &Group, key: &str) -> Result<u64, Error> {
 
 async fn total(group: &Group, key: &'static str) -> u64 {
     let found = group
-        .read(move |state| state.get(key.as_bytes()))
+        .read(move |state| state.try_get(key.as_bytes()).unwrap())
         .await
         .unwrap();
     found.map_or(0, |v| u64::from_le_bytes(v.try_into().unwrap()))

@@ -51,7 +51,7 @@ impl PeerConnections {
 /// One connection of a peer.
 pub(super) struct PeerConnection {
     connections: Arc<PeerConnections>,
-    peer: NodeId,
+    pub(super) peer: NodeId,
 }
 
 impl PeerConnection {

@@ -76,6 +76,7 @@ impl ServerConnection {
             let mut ready = Vec::new();
             tokio::select! {
                 batch = self.questions.message() => match batch {
+                    Ok(Some(_)) if self.groups.is_shut_out(self.connection.peer) => return,
                     Ok(Some(batch)) => {
                         for question in batch.frames {
                             if let Err(malformed) = self.take(question, &mut ready) {

@@ -60,6 +60,11 @@ impl v1::peers_server::Peers for PeerService {
             }
             return Err(Status::permission_denied(problem));
         }
+        if self.groups.is_shut_out(NodeId(hello.from)) {
+            return Err(Status::permission_denied(
+                "the calling node was removed from the cluster",
+            ));
+        }
         let (out, answers) = tokio::sync::mpsc::channel(QUEUE_MESSAGES);
         let connection = self.connections.connected(NodeId(hello.from));
         let connection = ServerConnection::new(

@@ -134,3 +134,24 @@ proptest! {
         prop_assert!(most_led <= usize::from(shards).div_ceil(nodes as usize) + 3, "led {most_led}");
     }
 }
+
+#[test]
+fn five_replicas_outlast_any_zone() {
+    for size in 5..12 {
+        let nodes = cluster(size, 3);
+        for assignment in assign_replicas(&nodes, 32, 5) {
+            assert_eq!(assignment.replicas.len(), 5);
+            for lost in &nodes {
+                let is_elsewhere = |id| {
+                    nodes
+                        .iter()
+                        .any(|node| node.id == id && node.zone != lost.zone)
+                };
+                assert!(
+                    crate::Quorum::of(&assignment.replicas, is_elsewhere).holds(),
+                    "{size}: {assignment:?}"
+                );
+            }
+        }
+    }
+}

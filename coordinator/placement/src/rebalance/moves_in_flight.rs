@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::RebalancePolicy;
-use crate::{Assignment, NodeId, REPLICAS, ShardEntry};
+use crate::{Assignment, NodeId, ShardEntry};
 
 /// The replicas that a shard gains and loses in one move.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,7 +35,7 @@ impl ReplicaMove {
             let place = |node: &NodeId| target.replicas.iter().position(|other| other == node);
             shard
                 .replicas
-                .sort_by_key(|node| place(node).unwrap_or(REPLICAS));
+                .sort_by_key(|node| place(node).unwrap_or(usize::MAX));
         }
     }
 }

@@ -10,8 +10,8 @@ use super::{
     moves_in_flight::{MovesInFlight, ReplicaMove},
 };
 use crate::{
-    Assignment, NodeEntry, NodeId, NodeState, NodeView, REPLICAS, ShardEntry, ShardId,
-    assign_shards_v1, liveness::ClusterHealth,
+    Assignment, NodeEntry, NodeId, NodeState, NodeView, Quorum, ShardEntry, ShardId,
+    assign_replicas, liveness::ClusterHealth,
 };
 
 /// Returns the entries of all shards with the next moves begun.
@@ -20,7 +20,7 @@ pub(super) fn plan_moves(
     seen: &Observations,
     policy: &RebalancePolicy,
 ) -> Vec<ShardEntry> {
-    let plan = MovePlanner::new(health, seen);
+    let plan = MovePlanner::new(health, seen, policy.replicas);
     let mut shards: Vec<_> = health.table.shards().map(|(_, s)| s.clone()).collect();
     let mut in_flight = MovesInFlight::of(&shards);
     let mut due: Vec<_> = plan
@@ -86,10 +86,10 @@ struct MovePlanner<'a> {
 }
 
 impl<'a> MovePlanner<'a> {
-    fn new(health: &'a ClusterHealth<'a>, seen: &'a Observations) -> Self {
+    fn new(health: &'a ClusterHealth<'a>, seen: &'a Observations, replicas: usize) -> Self {
         let nodes = health.table.nodes().iter();
         let is_evacuating = |node: &NodeEntry| {
-            node.state != NodeState::Up || is_safely_replaceable(health, seen, node.id)
+            node.state != NodeState::Up || is_safely_replaceable(health, seen, node.id, replicas)
         };
         let evacuating: BTreeSet<_> = nodes
             .clone()
@@ -106,13 +106,13 @@ impl<'a> MovePlanner<'a> {
                 is_disk_full: false,
             })
             .collect();
-        let targets = assign_shards_v1(&views, health.table.shard_count());
+        let targets = assign_replicas(&views, health.table.shard_count(), replicas);
         for view in &mut views {
             view.is_disk_full = seen.full_disks.contains(&view.id);
         }
         let is_any_full = views.iter().any(|view| view.is_disk_full);
         let fallbacks = if is_any_full {
-            assign_shards_v1(&views, health.table.shard_count())
+            assign_replicas(&views, health.table.shard_count(), replicas)
         } else {
             Vec::new()
         };
@@ -212,7 +212,12 @@ impl<'a> MovePlanner<'a> {
 
 /// Whether a node is dead and can be replaced without a risk: every shard on it has a majority whose leader cannot reach it
 /// either, and enough other nodes are alive to take its replicas.
-fn is_safely_replaceable(health: &ClusterHealth<'_>, seen: &Observations, node: NodeId) -> bool {
+fn is_safely_replaceable(
+    health: &ClusterHealth<'_>,
+    seen: &Observations,
+    node: NodeId,
+    replicas: usize,
+) -> bool {
     let is_agreed = |shard: &ShardId| {
         let report = seen.shards.get(shard);
         report.is_some_and(|r| r.unreachable.contains(&node) && has_majority(health, r))
@@ -224,11 +229,10 @@ fn is_safely_replaceable(health: &ClusterHealth<'_>, seen: &Observations, node: 
         .shards()
         .filter(|(_, s)| s.holders.contains(&node));
     health.is_replaceable(node)
-        && able.count() >= REPLICAS
+        && able.count() >= replicas
         && held.all(|(shard, _)| is_agreed(&shard))
 }
 
 fn has_majority(health: &ClusterHealth<'_>, shard: &ShardReport) -> bool {
-    let alive = shard.voters.iter().filter(|node| health.is_alive(**node));
-    2 * alive.count() > shard.voters.len()
+    Quorum::of(&shard.voters, |node| health.is_alive(node)).holds()
 }

@@ -70,6 +70,19 @@ impl PlacementTable {
         Ok(next)
     }
 
+    /// Ends the membership of nodes that are lost, whatever they still hold.
+    ///
+    /// # Errors
+    /// [`Error::UnknownNode`].
+    pub fn without(&self, lost: &BTreeSet<NodeId>) -> Result<Self, Error> {
+        let mut next = self.next();
+        for node in lost.iter().filter(|node| !self.is_removed(**node)) {
+            next.member_mut(*node)?.state = NodeState::Tombstoned;
+            next.draining.remove(node);
+        }
+        Ok(next)
+    }
+
     /// Stops the moves that nobody asked for, or lets them go on.
     pub fn with_paused(&self, paused: bool) -> Self {
         Self {

@@ -100,11 +100,11 @@ fn a_node_cut_off_says_that_it_knows_little() {
         cluster.reasons[..2],
         [
             "n1 cannot reach a majority of the nodes",
-            "1 shard has no leader: sessions there are blocked"
+            "2 shards have no quorum: sessions there are blocked; start n2 or n3"
         ]
     );
-    // the leader of shard 1 may be well, but not for those who come here
-    assert_eq!(cluster.shards_without_leader, [1]);
+    // it still calls itself the leader of shard 0
+    assert_eq!(cluster.shards_without_leader, [0, 1]);
 }
 
 #[test]

@@ -59,13 +59,16 @@ impl Admin for AdminService {
         });
         let end = stream::once(ended).filter_map(async |ended| match ended {
             Ok(Ok(link)) => {
-                status_metrics::set_backup_taken();
+                if link.missing.is_empty() {
+                    status_metrics::set_backup_taken();
+                }
                 let last = v1::BackupChunk {
                     data: Bytes::new(),
                     cursor: link.cursor.into(),
                     incremental: link.incremental,
+                    missing: link.missing,
                 };
-                (!last.cursor.is_empty()).then_some(Ok(last))
+                (!last.cursor.is_empty() || !last.missing.is_empty()).then_some(Ok(last))
             }
             Ok(Err(refusal)) => Some(Err(Status::from(refusal))),
             Err(_) => Some(Err(Status::unavailable("the node is stopping"))),
@@ -197,12 +200,11 @@ async fn back_up(
     let ring = keys.refresh().await?;
     let versions = ring.versions();
     let (cluster, key) = (&services.coordinator, ring.master().id());
-    let link = if wanted.chained {
-        cluster.back_up_after(key, &wanted.after, pieces).await?
-    } else {
-        cluster.back_up(key, pieces).await?;
-        BackupLink::default()
+    let scope = aiex_coordinator::BackupScope {
+        chain: wanted.chained.then_some(&wanted.after),
+        allows_incomplete: wanted.allow_incomplete,
     };
+    let link = cluster.back_up_as(key, scope, pieces).await?;
     let ids = |versions: Vec<KeyVersion>| versions.into_iter().map(|key| key.id);
     match ids(versions).eq(ids(keys.refresh().await?.versions()))
         && is_audited == services.journal.is_audited()

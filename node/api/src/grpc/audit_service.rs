@@ -36,20 +36,24 @@ impl Audit for AuditService {
         let sees_sessions = permit(&request, AuditExport).is_ok();
         let (permit, wanted) = (permit(&request, AuditRead)?, request.get_ref());
         let (limit, mut newest) = (wanted.limit.clamp(1, LISTED_MAX) as usize, BTreeMap::new());
-        let partial = audit_search::search(&self.0, wanted.since_unix_ms, |logged, record| {
-            // an administrator sees nothing of what happens inside sessions
-            let is_visible = record.user == permit.principal().user
-                || permit.scope() == Scope::Any && (sees_sessions || !logged.is_of_session);
-            if is_visible && fits(wanted, &record) {
-                newest.insert((record.at_unix_ms, logged.id), logged);
-            }
-            let ((dropped_at, _), _) = (newest.len() > limit).then(|| newest.pop_first())??;
-            Some(dropped_at)
-        })
-        .await?;
+        let mut missing = Vec::new();
+        let left_out = wanted.allow_incomplete.then_some(&mut missing);
+        let partial =
+            audit_search::search(&self.0, wanted.since_unix_ms, left_out, |logged, record| {
+                // an administrator sees nothing of what happens inside sessions
+                let is_visible = record.user == permit.principal().user
+                    || permit.scope() == Scope::Any && (sees_sessions || !logged.is_of_session);
+                if is_visible && fits(wanted, &record) {
+                    newest.insert((record.at_unix_ms, logged.id), logged);
+                }
+                let ((dropped_at, _), _) = (newest.len() > limit).then(|| newest.pop_first())??;
+                Some(dropped_at)
+            })
+            .await?;
         Ok(Response::new(v1::ListAuditReply {
             entries: newest.into_values().map(entry_to_wire).collect(),
             partial,
+            missing,
         }))
     }
 
@@ -180,28 +184,34 @@ impl Audit for AuditService {
         audit::describe(|record| record.action = "session.list".to_owned());
         audit::about(&user, json!({}));
         // providers spell one address in several ways
-        let is_owner: aiex_session::SummaryFilter =
-            Arc::new(move |it| folded_user(&it.owner) == folded_user(&user));
-        let mut session_ids = Vec::new();
-        let mut after = None;
-        loop {
-            let query = SessionQuery {
-                filter: Some(Arc::clone(&is_owner)),
-                after,
-                limit: 1_000,
-                ..SessionQuery::default()
-            };
-            let page = self.0.journal.find(query).await.map_err(Refusal::from)?;
-            let owned = page.sessions.iter();
-            session_ids.extend(owned.map(|(session, _)| session.to_string()));
-            after = page.next;
-            if after.is_none() || session_ids.len() >= OWNED_MAX {
-                return Ok(Response::new(v1::ListOwnedSessionsReply {
-                    session_ids,
-                    partial: after.is_some(),
-                }));
-            }
-        }
+        let user = folded_user(&user).into_owned();
+        let owner = user.clone();
+        // one page, because a session that changes between two is on neither
+        let query = SessionQuery {
+            words: vec![user.to_lowercase()],
+            filter: Some(Arc::new(move |summary| {
+                folded_user(&summary.owner) == owner
+            })),
+            limit: OWNED_MAX,
+            ..SessionQuery::default()
+        };
+        let page = self.0.journal.find(query).await.map_err(Refusal::from)?;
+        Ok(Response::new(v1::ListOwnedSessionsReply {
+            unknown_user: page.sessions.is_empty()
+                && !self
+                    .0
+                    .tokens
+                    .list()
+                    .await?
+                    .iter()
+                    .any(|token| folded_user(&token.user) == user),
+            session_ids: page
+                .sessions
+                .iter()
+                .map(|(session, _)| session.to_string())
+                .collect(),
+            partial: page.next.is_some(),
+        }))
     }
 
     async fn erase_session(

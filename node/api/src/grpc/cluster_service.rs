@@ -15,7 +15,7 @@ use aiex_proto::v1::{self, cluster_server::Cluster};
 use aiex_security::{ClusterOperate, ClusterRead, ModelList};
 use futures_util::future::join_all;
 use serde_json::json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -103,6 +103,12 @@ impl Cluster for ClusterService {
     ) -> Result<Response<v1::ClusterStatus>, Status> {
         permit(&request, ClusterRead)?;
         let mut cluster = self.look(&Caller::of(&request)).await?.cluster();
+        cluster.replicas = self
+            .services
+            .coordinator
+            .replicas()
+            .await
+            .map_err(Refusal::from)? as u32;
         for problem in &mut cluster.problems {
             problem.since_unix_ms = self.services.recent.since(&problem.message);
         }
@@ -159,12 +165,20 @@ impl Cluster for ClusterService {
         let permit = permit(&request, ClusterOperate)?;
         let wanted = request.get_ref();
         let (paused, level) = (wanted.paused, wanted.feature_level);
-        audit::about("", json!({"paused": paused, "feature_level": level}));
+        audit::about(
+            "",
+            json!({"paused": paused, "feature_level": level, "replicas": wanted.replicas}),
+        );
         let cluster = &self.services.coordinator;
         if let Some(level) = level {
             let set = cluster.set_feature_level(level).await;
             set.map_err(Refusal::from)?;
         }
+        let replicas = match wanted.replicas {
+            Some(count) => cluster.set_replicas(count as usize).await.map(|()| count),
+            None => cluster.replicas().await.map(|count| count as u32),
+        };
+        let replicas = replicas.map_err(Refusal::from)?;
         if let Some(paused) = paused {
             let set = cluster.set_paused(paused).await;
             set.map_err(Refusal::from)?;
@@ -176,7 +190,40 @@ impl Cluster for ClusterService {
             user,
             "an operator is changing cluster settings"
         );
-        Ok(Response::new(v1::SetClusterReply {}))
+        Ok(Response::new(v1::SetClusterReply { replicas }))
+    }
+
+    async fn restore_quorum(
+        &self,
+        request: Request<v1::RestoreQuorumRequest>,
+    ) -> Result<Response<v1::RestoreQuorumReply>, Status> {
+        permit(&request, ClusterOperate)?;
+        let wanted = request.into_inner();
+        let lost: BTreeSet<NodeId> = wanted
+            .lost_nodes
+            .iter()
+            .map(|node| self.node(node))
+            .collect::<Result<_, _>>()?;
+        let names = Vec::from_iter(lost.iter().map(ToString::to_string));
+        audit::about(&names.join(","), json!({"confirmed": wanted.confirmed}));
+        let cluster = &self.services.coordinator;
+        let survivors = if wanted.confirmed {
+            cluster.restore_quorum(&lost)
+        } else {
+            cluster.plan_quorum_restore(&lost)
+        };
+        let survivors = survivors
+            .await
+            .map_err(Refusal::from)?
+            .into_iter()
+            .map(|survivor| v1::SurvivingReplica {
+                shard: survivor.shard.0.into(),
+                node_id: survivor.node.to_string(),
+                last_log_index: survivor.last_log_index,
+            });
+        Ok(Response::new(v1::RestoreQuorumReply {
+            survivors: survivors.collect(),
+        }))
     }
 
     async fn list_models(
@@ -243,7 +290,11 @@ impl ClusterService {
             let relay = Relay::new(node, peers.client_channel(node).ok()?, caller.clone());
             let request = relay.request(v1::ShowNodeRequest::default());
             let mut cluster = relay.cluster();
-            let answer = timeout(VITALS_WITHIN, cluster.show_node(request)).await;
+            let answer = timeout(
+                self.services.coordinator.stretched(VITALS_WITHIN),
+                cluster.show_node(request),
+            )
+            .await;
             // it takes part in the cluster before it serves
             if let Ok(Err(status)) = &answer
                 && status.message() == "the node is starting"

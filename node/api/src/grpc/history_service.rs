@@ -114,6 +114,8 @@ pub(super) async fn find(
             (relation == Relation::Owned).then_some(person.user),
             &wanted,
         )),
+        words: words(&wanted),
+        allows_incomplete: wanted.allow_incomplete,
         after: place(&wanted.cursor)?,
         limit: match wanted.limit {
             0 => LIST_SESSIONS_MAX,
@@ -133,6 +135,7 @@ pub(super) async fn find(
             .map(|(session, summary)| sessions.listed(*session, summary, reader.as_ref()))
             .collect(),
         next_cursor: page.next.map(cursor).unwrap_or_default(),
+        missing: page.missing,
     })
 }
 
@@ -147,24 +150,21 @@ fn filter(
     let is_wanted = move |it: &SessionSummary| {
         ["", &it.owner].contains(&&*named) && ["", "active", it.state()].contains(&&*state)
     };
-    let words: Vec<String> = wanted
-        .words
-        .iter()
-        .map(|word| word.to_lowercase())
-        .collect();
-    let has_words = move |it: &SessionSummary| {
-        if words.is_empty() {
-            return true;
-        }
-        let has_all = |text: &str| words.iter().all(|word| text.contains(word));
-        let text =
-            |preview| format!("{} {preview} {} {}", it.title, it.owner, it.project).to_lowercase();
-        has_all(&text(it.preview.as_str()))
-            && (sessions.may_read(it, reader.as_ref()) || has_all(&text("")))
+    let words = words(wanted);
+    let has_words = move |summary: &SessionSummary| {
+        summary.has_words(&words, false) || sessions.may_read(summary, reader.as_ref())
     };
     Arc::new(move |it| {
         owner.as_ref().is_none_or(|owner| *owner == it.owner) && is_wanted(it) && has_words(it)
     })
+}
+
+fn words(wanted: &v1::FindSessionsRequest) -> Vec<String> {
+    wanted
+        .words
+        .iter()
+        .map(|word| word.to_lowercase())
+        .collect()
 }
 
 fn order(wanted: &v1::FindSessionsRequest) -> Result<ListOrder, Refusal> {

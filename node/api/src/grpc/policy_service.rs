@@ -96,6 +96,7 @@ impl Policies for PolicyService {
         reply.partial = audit_search::search(
             &self.0,
             request.get_ref().since_unix_ms,
+            None,
             |logged, mut record| {
                 let ruling =
                     policy.decide(serde_json::from_value(record.details.remove("request")?).ok()?);

@@ -53,7 +53,10 @@ impl Sessions for SessionService {
     ) -> Result<Response<v1::SessionSummary>, Status> {
         let permit = permit(&request, SessionCreate)?;
         let wanted = request.into_inner();
-        let session = derived_session_id(&permit.principal().user, &wanted.request_id)?;
+        let session = self
+            .services
+            .new_session_id(&permit.principal().user, &wanted.request_id)
+            .await?;
         let agent = &self.services.agent;
         agent
             .create(
@@ -266,7 +269,11 @@ impl Sessions for SessionService {
             }
             document.extend_from_slice(&chunk.data);
         }
-        let target = SessionId::from_uuid(uuid::Uuid::now_v7());
+        let target = self
+            .services
+            .journal
+            .available_id()
+            .map_err(Refusal::from)?;
         let summary = self
             .services
             .agent
@@ -330,6 +337,9 @@ impl SessionService {
         id: &str,
     ) -> Result<SessionId, Refusal> {
         let (session, policy) = (session_id(id)?, &self.services.security.policy);
+        self.services
+            .peers
+            .check_quorum(self.services.journal.shard_of(session))?;
         policy
             .open_session(&permit.principal().user, session)
             .await

@@ -185,7 +185,11 @@ async fn read_frames(
     while let Ok(Some(frame)) = frames.message().await {
         match incoming_from_wire(frame) {
             Ok(incoming) => {
-                if matches!(incoming, Incoming::Prompt(_))
+                if let Incoming::Prompt(prompt) = &incoming
+                    && prompt
+                        .task
+                        .ask_options()
+                        .is_none_or(|options| options.subtask_of.is_none())
                     && let Err(refusal) = services.load.admit(Deferrable::NewWork)
                 {
                     // clients send it again as soon as they hear this, so the node does the waiting

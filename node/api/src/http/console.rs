@@ -77,6 +77,7 @@ async fn fingerprint(services: &Services, topic: Topic) -> Option<String> {
                 .journal
                 .find(SessionQuery {
                     limit: 0,
+                    allows_incomplete: true,
                     ..Default::default()
                 })
                 .await

@@ -183,10 +183,11 @@ impl TaskEndpoint {
             .map_err(told)
         {
             // the session itself knows whether this is a repeat
-            Err(exists) if exists.code == ErrorCode::Conflict => {
-                crate::grpc::caller::derived_session_id(&principal.user, &request.request_id)?
-                    .to_string()
-            }
+            Err(exists) if exists.code == ErrorCode::Conflict => self
+                .services
+                .new_session_id(&principal.user, &request.request_id)
+                .await?
+                .to_string(),
             created => created?.into_inner().session_id,
         };
         self.answer(

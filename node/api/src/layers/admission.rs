@@ -5,7 +5,7 @@
 use crate::load_shedding::Deferrable;
 use crate::services::Services;
 use aiex_governance::Refusal;
-use aiex_proto::code::ErrorCode;
+use aiex_proto::code::{ErrorCode, RUNNING_TURN_HEADER};
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
@@ -28,7 +28,9 @@ pub(crate) async fn admit(
     mut request: Request,
     next: Next,
 ) -> Response {
-    let admitted = Deferrable::of_rpc(request.uri().path()).map(|it| services.load.admit(it));
+    let admitted = Deferrable::of_rpc(request.uri().path())
+        .filter(|_| !request.headers().contains_key(RUNNING_TURN_HEADER))
+        .map(|it| services.load.admit(it));
     if let Some(Err(refusal)) = admitted {
         return Status::from(refusal).into_http();
     }

@@ -30,7 +30,7 @@ pub(super) struct Inbox {
 
 pub(super) async fn waiting_sessions(viewer: &Viewer) -> Fetched<v1::FindSessionsReply> {
     viewer
-        .find_sessions(v1::FindSessionsRequest {
+        .sessions(v1::FindSessionsRequest {
             relation: v1::find_sessions_request::Relation::Involved.into(),
             only_waiting: true,
             limit: SESSIONS_MAX,
@@ -40,11 +40,15 @@ pub(super) async fn waiting_sessions(viewer: &Viewer) -> Fetched<v1::FindSession
 }
 
 pub(super) async fn inbox(viewer: &Viewer) -> Fetched<Inbox> {
-    let mut sessions = waiting_sessions(viewer).await?.sessions;
+    let v1::FindSessionsReply {
+        mut sessions,
+        missing,
+        ..
+    } = waiting_sessions(viewer).await?;
     sessions.sort_by_key(|it| it.awaited_calls.is_empty());
     let mut inbox = Inbox {
         calls: Vec::new(),
-        is_partial: sessions.len() > READ_MAX,
+        is_partial: sessions.len() > READ_MAX || !missing.is_empty(),
     };
     let reads = Vec::from_iter(
         sessions

@@ -24,8 +24,10 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage>
             since_unix_ms,
             failed: url.get("outcome") == "failed",
             limit: RECORDS,
+            allow_incomplete: true,
         })
         .await?;
+    viewer.note_missing(&found.missing);
     let rows = found.entries.iter().rev().map(row);
     let title = if viewer.may_for_all("audit.read") {
         "Audit log"

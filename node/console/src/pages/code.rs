@@ -23,7 +23,7 @@ const ROWS_MAX: usize = 40;
 pub(super) async fn projects(viewer: &Viewer) -> Fetched<ConsolePage> {
     viewer.needs("workspace.read")?;
     let found = viewer
-        .find_sessions(v1::FindSessionsRequest {
+        .sessions(v1::FindSessionsRequest {
             limit: SESSIONS_SEARCHED,
             ..Default::default()
         })

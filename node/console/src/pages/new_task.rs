@@ -19,7 +19,7 @@ const DELIVERIES: [(&str, &str); 3] = [
 pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage> {
     viewer.needs("session.create")?;
     let recent = viewer
-        .find_sessions(v1::FindSessionsRequest {
+        .sessions(v1::FindSessionsRequest {
             limit: SESSIONS_READ,
             ..Default::default()
         })

@@ -18,7 +18,7 @@ const ACTIVE_COUNTED_MAX: u32 = 200;
 
 pub(super) async fn page(viewer: &Viewer) -> ConsolePage {
     let yesterday = days_from(today(), -1).to_string();
-    let find = |wanted| viewer.card("session.list", viewer.find_sessions(wanted));
+    let find = |wanted| viewer.card("session.list", viewer.sessions(wanted));
     let (status, metrics, usage, inbox, active, expensive) = tokio::join!(
         viewer.card("cluster.read", viewer.show_cluster(Default::default())),
         viewer.card("cluster.read", viewer.show_metrics(Default::default())),

@@ -34,7 +34,7 @@ pub(super) async fn page(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage>
         cursor,
         ..Default::default()
     };
-    let found = viewer.find_sessions(wanted).await?;
+    let found = viewer.sessions(wanted).await?;
     let rows = found.sessions.iter().map(|it| {
         cells![
             name(viewer, it),

@@ -160,8 +160,10 @@ impl SessionStore {
         let key = record_key::request(append.session, &append.request_id);
         let stored = self
             .handle
-            .read(self.shard_of(append.session), move |state| state.get(&key));
-        let Some(stored) = stored.await? else {
+            .read(self.shard_of(append.session), move |state| {
+                state.try_get(&key)
+            });
+        let Some(stored) = stored.await?? else {
             return Ok(None);
         };
         let known: Option<Answered> = from_bytes(&stored);

@@ -183,9 +183,9 @@ impl SessionStore {
     /// The tree of a log with everything that was committed by now.
     pub async fn audit_tree(&self, log: u32) -> Result<Frontier, Error> {
         let tree = self.handle.read_group(group_of(log), |state| {
-            audit_machine::tree_at(state, audit_machine::size(state))
+            audit_machine::tree_at(state, audit_machine::size(state)?)
         });
-        tree.await?.ok_or(Error::AuditDamaged { log })
+        tree.await??.ok_or(Error::AuditDamaged { log })
     }
 
     /// The tree of the first `size` records in this node's own replica; `None` when it does not have them.
@@ -195,12 +195,12 @@ impl SessionStore {
                 audit_machine::tree_at(state, size)
             })
         };
-        if let found @ (None | Some(Some(_))) = look().await? {
+        if let found @ (None | Some(Some(_))) = look().await?.transpose()? {
             return Ok(found.flatten());
         }
         // lets the replica catch up
         self.handle.read_group(group_of(log), |_| ()).await?;
-        Ok(look().await?.flatten())
+        Ok(look().await?.transpose()?.flatten())
     }
 
     /// The newest time among the records before this one.
@@ -209,7 +209,7 @@ impl SessionStore {
             .read_group(group_of(log), move |state| {
                 audit_machine::newest_at(state, index)
             })
-            .await?
+            .await??
             .ok_or(Error::AuditDamaged { log })
     }
 
@@ -235,7 +235,7 @@ impl SessionStore {
     ) -> Result<Vec<LoggedRecord>, Error> {
         let data = self.cluster_keys.data_keys().await?;
         let read = move |state: &dyn StateReader| audit_machine::records(state, first.index, count);
-        let stored = self.handle.read_group(group_of(first.log), read).await?;
+        let stored = self.handle.read_group(group_of(first.log), read).await??;
         let keys = self.keys_of_records(&stored).await?;
         blocking(move || open_records(&stored, &data, &keys, first)).await?
     }

@@ -8,7 +8,7 @@ use super::audit_log::{PURPOSE, group_of, session_of};
 use crate::audit_machine::{self, Resealing, SealedRecord};
 use crate::entry::{Entry, Resealed, from_bytes, to_bytes};
 use crate::error::Error;
-use aiex_coordinator::{MAX_ENTRY_BYTES, StateReader};
+use aiex_coordinator::{MAX_ENTRY_BYTES, ReadFailed, StateReader};
 use aiex_security::{DataKeys, data_key_of};
 use serde_bytes::Bytes;
 
@@ -24,7 +24,7 @@ impl SessionStore {
         if self
             .handle
             .read_group(group, audit_machine::resealing)
-            .await?
+            .await??
             .version
             < version
         {
@@ -32,7 +32,7 @@ impl SessionStore {
             self.commit_record(group, retire).await?;
         }
         loop {
-            let (known, records) = self.handle.read_group(group, next_page).await?;
+            let (known, records) = self.handle.read_group(group, next_page).await??;
             if known.version != version || records.is_empty() {
                 return Ok(());
             }
@@ -49,12 +49,14 @@ impl SessionStore {
     /// Those of the groups.
     pub async fn records_to_reseal(&self, keys: &DataKeys) -> Result<Option<u64>, Error> {
         let (version, mut left) = (keys.newest().version, None);
-        let count = move |state: &dyn StateReader| match audit_machine::resealing(state) {
-            known if known.version < version => Some(audit_machine::size(state)),
-            known => Some(known.end.saturating_sub(known.next)).filter(|left| *left > 0),
+        let count = move |state: &dyn StateReader| {
+            Ok::<_, ReadFailed>(match audit_machine::resealing(state)? {
+                known if known.version < version => Some(audit_machine::size(state)?),
+                known => Some(known.end.saturating_sub(known.next)).filter(|left| *left > 0),
+            })
         };
         for log in (0..self.audit_logs()).filter(|_| keys.is_rotating()) {
-            if let Some(records) = self.handle.read_group(group_of(log), count).await? {
+            if let Some(records) = self.handle.read_group(group_of(log), count).await?? {
                 *left.get_or_insert(0) += records;
             }
         }
@@ -62,10 +64,10 @@ impl SessionStore {
     }
 }
 
-fn next_page(state: &dyn StateReader) -> (Resealing, Vec<Vec<u8>>) {
-    let known = audit_machine::resealing(state);
+fn next_page(state: &dyn StateReader) -> Result<(Resealing, Vec<Vec<u8>>), ReadFailed> {
+    let known = audit_machine::resealing(state)?;
     let count = PAGE_RECORDS.min(known.end.saturating_sub(known.next));
-    (known, audit_machine::records(state, known.next, count))
+    Ok((known, audit_machine::records(state, known.next, count)?))
 }
 
 /// The entry for as many of `records` as fit.

@@ -38,7 +38,7 @@ impl SessionStore {
             let Some(keys) = stored_keys(state, ring, session)? else {
                 return Ok(None);
             };
-            let stored = stored_summary(state, &keys);
+            let stored = stored_summary(state, &keys)?;
             Ok(Some((stored, super::stored_head(state, session)?)))
         };
         match self.read_opened(self.shard_of(session), read).await? {
@@ -90,7 +90,7 @@ impl SessionStore {
         let keys = Arc::clone(keys);
         let read = move |state: &dyn StateReader| {
             let head = super::stored_head(state, session)?;
-            Ok::<_, Error>((head, stored_summary(state, &keys)))
+            Ok::<_, Error>((head, stored_summary(state, &keys)?))
         };
         let (head, stored) = self.handle.read(self.shard_of(session), read).await??;
         if head != seq {
@@ -131,18 +131,20 @@ pub(super) fn seal_summary(keys: &SessionKeys, summary: &SessionSummary) -> Resu
 pub(super) fn stored_summary(
     state: &dyn StateReader,
     keys: &SessionKeys,
-) -> Option<SessionSummary> {
-    let sealed = state.get(&record_key::summary(keys.session()))?;
+) -> Result<Option<SessionSummary>, Error> {
+    let Some(sealed) = state.try_get(&record_key::summary(keys.session()))? else {
+        return Ok(None);
+    };
     metrics::counter!(names::SUMMARIES_READ_TOTAL).increment(1);
-    let plain = keys.open(SUMMARY_PLACE, &sealed).ok()?;
-    serde_json::from_slice(&plain).ok()
+    let plain = keys.open(SUMMARY_PLACE, &sealed).ok();
+    Ok(plain.and_then(|plain| serde_json::from_slice(&plain).ok()))
 }
 
 pub(super) fn shard_heads(state: &dyn StateReader) -> Result<Vec<(SessionId, Seq)>, Error> {
     let mut heads = Vec::new();
     let mut from = Vec::new();
     loop {
-        let page = state.scan_prefix(record_key::HEADS, &from, PAGE_SESSIONS);
+        let page = state.try_scan(record_key::HEADS, &from, PAGE_SESSIONS)?;
         let Some((last, _)) = page.last() else {
             return Ok(heads);
         };

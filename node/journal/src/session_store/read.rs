@@ -135,7 +135,7 @@ impl SessionStore {
                 let range = self.handle.read(self.shard_of(session), move |state| {
                     shared_range(state, session)
                 });
-                after = range.await?.map_or(after, |range| range.last);
+                after = range.await??.map_or(after, |range| range.last);
                 continue;
             }
             for found in records {
@@ -186,7 +186,7 @@ fn open_records(
     };
     let limit = limit.min(usize::try_from(head - after).unwrap_or(usize::MAX));
     let prefix = record_key::events(session);
-    let pairs = state.scan_prefix(&prefix, &record_key::event(session, first), limit);
+    let pairs = state.try_scan(&prefix, &record_key::event(session, first), limit)?;
     let mut found = Vec::with_capacity(pairs.len());
     for ((key, record), seq) in pairs.into_iter().zip(first..) {
         let damaged = |reason| Error::damaged(session, format!("event {seq}"), reason);

@@ -10,7 +10,7 @@ use crate::entry::{ApplyResult, Entry, Wrapped, from_bytes, to_bytes};
 use crate::error::Error;
 use crate::record_key;
 use crate::session_keys::{wrapped_anew, wrapper_of};
-use aiex_coordinator::{Owner, ShardId, StateReader};
+use aiex_coordinator::{Owner, ReadFailed, ShardId, StateReader};
 use aiex_security::{KeyId, KeyRing, KeyVersion};
 use aiex_session::SessionId;
 use bytes::Bytes;
@@ -92,7 +92,7 @@ impl SessionStore {
         for shard in shards {
             let old = old.clone();
             let is_free = move |state: &dyn StateReader| is_free_of(state, &old);
-            if !self.handle.read(shard, is_free).await? {
+            if !self.handle.read(shard, is_free).await?? {
                 return Ok(Rotation::Waiting);
             }
         }
@@ -115,7 +115,7 @@ impl SessionStore {
     pub async fn key_uses(&self) -> Result<Vec<KeyUse>, Error> {
         let mut found: BTreeMap<KeyId, u64> = BTreeMap::new();
         for shard in (0..self.handle.table().shard_count()).map(ShardId) {
-            for (key, sessions) in self.handle.read(shard, count_wrappers).await? {
+            for (key, sessions) in self.handle.read(shard, count_wrappers).await?? {
                 *found.entry(key).or_default() += sessions;
             }
         }
@@ -131,8 +131,8 @@ impl SessionStore {
     async fn retire(&self, shard: ShardId, old: &[KeyId]) -> Result<(), Error> {
         for key in old.iter().copied() {
             let known = record_key::retired(&key);
-            let known = self.handle.read(shard, move |state| state.get(&known));
-            if known.await?.is_none() {
+            let known = self.handle.read(shard, move |state| state.try_get(&known));
+            if known.await??.is_none() {
                 self.done(shard, &Entry::RetireKey { key }).await?;
             }
         }
@@ -144,7 +144,7 @@ impl SessionStore {
         loop {
             let (start, old) = (from.clone(), ring.old_keys());
             let page = move |state: &dyn StateReader| page_under(state, &old, &start);
-            let (records, next) = self.handle.read(shard, page).await?;
+            let (records, next) = self.handle.read(shard, page).await??;
             let mut anew = Vec::with_capacity(records.len());
             for (session, record) in &records {
                 match wrapped_anew(ring, *session, record) {
@@ -182,8 +182,12 @@ impl SessionStore {
 }
 
 /// The key records of one page that an old key wraps, and where the next page begins.
-fn page_under(state: &dyn StateReader, old: &[KeyId], from: &[u8]) -> (Vec<Old>, Option<Vec<u8>>) {
-    let page = state.scan_prefix(record_key::WRAPPED_KEYS, from, PAGE_KEYS);
+fn page_under(
+    state: &dyn StateReader,
+    old: &[KeyId],
+    from: &[u8],
+) -> Result<(Vec<Old>, Option<Vec<u8>>), ReadFailed> {
+    let page = state.try_scan(record_key::WRAPPED_KEYS, from, PAGE_KEYS)?;
     let next = page
         .last()
         .map(|(last, _)| [last.as_slice(), &[0]].concat());
@@ -195,23 +199,26 @@ fn page_under(state: &dyn StateReader, old: &[KeyId], from: &[u8]) -> (Vec<Old>,
             record,
         ))
     });
-    (records.collect(), next)
+    Ok((records.collect(), next))
 }
 
 /// True when no session is under one of these keys, and none can come to be.
-fn is_free_of(state: &dyn StateReader, old: &[KeyId]) -> bool {
-    let is_retired = |key: &KeyId| state.get(&record_key::retired(key)).is_some();
-    let wrappers = count_wrappers(state);
-    old.iter()
-        .all(|key| is_retired(key) && !wrappers.contains_key(key))
+fn is_free_of(state: &dyn StateReader, old: &[KeyId]) -> Result<bool, ReadFailed> {
+    let wrappers = count_wrappers(state)?;
+    for key in old {
+        if wrappers.contains_key(key) || state.try_get(&record_key::retired(key))?.is_none() {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
-fn count_wrappers(state: &dyn StateReader) -> BTreeMap<KeyId, u64> {
+fn count_wrappers(state: &dyn StateReader) -> Result<BTreeMap<KeyId, u64>, ReadFailed> {
     let (mut counts, mut from) = (BTreeMap::new(), Vec::new());
     loop {
-        let page = state.scan_prefix(record_key::WRAPPED_KEYS, &from, PAGE_KEYS);
+        let page = state.try_scan(record_key::WRAPPED_KEYS, &from, PAGE_KEYS)?;
         let Some((last, _)) = page.last() else {
-            return counts;
+            return Ok(counts);
         };
         from = [last.as_slice(), &[0]].concat();
         for wrapper in page.iter().filter_map(|(_, record)| wrapper_of(record)) {

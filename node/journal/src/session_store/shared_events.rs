@@ -42,7 +42,7 @@ pub(super) fn stretch(
         count: u64::MAX,
     };
     // a parent is older than its fork, so this ends
-    while let Some(range) = shared_range(state, found.keys.session())
+    while let Some(range) = shared_range(state, found.keys.session())?
         && found.after < range.last
     {
         let seq = found.after + 1;
@@ -101,7 +101,7 @@ impl SharingStore for SessionStore {
 
     fn shared_past(&self, session: SessionId) -> StoreFuture<'_, Option<SharedPast>> {
         let read = move |state: &dyn StateReader, opened: &OpenedKeys| {
-            let found = shared_range(state, session).zip(stored_keys(state, opened, session)?);
+            let found = shared_range(state, session)?.zip(stored_keys(state, opened, session)?);
             found
                 .map(|(range, keys)| open_past(&keys, &range))
                 .transpose()
@@ -187,10 +187,10 @@ impl SessionStore {
     /// Those of reading the session and of writing.
     pub async fn copy_into_forks(&self, parent: SessionId) -> Result<bool, Error> {
         let read = move |state: &dyn StateReader, opened: &OpenedKeys| {
-            let Some(fork) = first_fork(state, parent) else {
+            let Some(fork) = first_fork(state, parent)? else {
                 return Ok(None);
             };
-            let found = shared_range(state, fork).zip(stored_keys(state, opened, fork)?);
+            let found = shared_range(state, fork)?.zip(stored_keys(state, opened, fork)?);
             let missing =
                 || Error::damaged(fork, "the parent session reference", "not found in storage");
             found.ok_or_else(missing).map(Some)

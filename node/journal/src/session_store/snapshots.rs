@@ -24,7 +24,7 @@ impl SessionStore {
         until: Seq,
     ) -> Result<Option<Vec<u8>>, Error> {
         let read = move |state: &dyn StateReader, ring: &OpenedKeys| {
-            let Some(sealed) = snapshot_machine::newest(state, session, until) else {
+            let Some(sealed) = snapshot_machine::newest(state, session, until)? else {
                 return Ok(None);
             };
             let keys = stored_keys(state, ring, session)?;

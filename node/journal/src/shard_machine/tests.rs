@@ -6,7 +6,7 @@ use crate::entry::{AppendEntry, ApplyResult, Entry, Head, Wrapped, from_bytes, t
 use crate::in_memory_state::Map;
 use crate::record_key;
 use crate::session_keys::{OpenedKeys, wrapper_of};
-use aiex_coordinator::{StateMachine, StateReader};
+use aiex_coordinator::{StateMachine, StateTx};
 use aiex_security::MasterKey;
 use aiex_session::{APPEND_EVENTS_MAX, DEDUPE_REQUESTS_MAX, SessionId};
 use proptest::prelude::*;

@@ -163,7 +163,8 @@ async fn kinds_of_records(node: &Node, id: SessionId) -> Vec<&'static str> {
     let read = node.handle.read(node.store.shard_of(id), move |state| {
         let has = |kind: &&str| {
             !state
-                .scan_prefix(&[kind.as_bytes(), id.as_bytes()].concat(), &[], 1)
+                .try_scan(&[kind.as_bytes(), id.as_bytes()].concat(), &[], 1)
+                .unwrap()
                 .is_empty()
         };
         ["D", "E", "H", "K", "PN", "PS", "X"]

@@ -46,7 +46,7 @@ async fn mentions(node: &Node, key: KeyId) -> usize {
     for shard in (0..node.handle.table().shard_count()).map(ShardId) {
         let all = node
             .handle
-            .read(shard, |state| state.scan_prefix(b"", b"", 100_000));
+            .read(shard, |state| state.try_scan(b"", b"", 100_000).unwrap());
         found += all
             .await
             .unwrap()

@@ -192,6 +192,20 @@ impl Aiex {
         calls: Calls,
         text: String,
     ) -> anyhow::Result<Arc<dyn Driver>> {
+        Ok(Arc::new(Notes {
+            writers: self.sessions_at_leaders(clients, calls).await?,
+            calls,
+            text,
+            notes: Arc::clone(&self.notes),
+        }))
+    }
+
+    /// For each client a session, and a connection to the node that leads it now.
+    pub(super) async fn sessions_at_leaders(
+        &self,
+        clients: usize,
+        calls: Calls,
+    ) -> anyhow::Result<Vec<(String, Client)>> {
         let leaders = wait_for("leaders of all shards", async || {
             let leaders: Option<Vec<usize>> = self.leaders().await?.into_iter().collect();
             leaders.context("a shard without a leader")
@@ -205,16 +219,11 @@ impl Aiex {
         let leaders: Vec<usize> = sessions.iter().map(leader).collect();
         let dial = |member: usize| connect(&self.addresses[member], &self.token);
         let connections = leader_connections::connect(&leaders, calls, dial).await?;
-        Ok(Arc::new(Notes {
-            writers: sessions
-                .iter()
-                .map(Uuid::to_string)
-                .zip(connections)
-                .collect(),
-            calls,
-            text,
-            notes: Arc::clone(&self.notes),
-        }))
+        Ok(sessions
+            .iter()
+            .map(Uuid::to_string)
+            .zip(connections)
+            .collect())
     }
 
     /// A client of some member that answers.

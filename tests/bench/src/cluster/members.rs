@@ -56,6 +56,20 @@ impl Members {
         Ok(child.kill().await?)
     }
 
+    /// Stops a member where it stands, with its connections open.
+    pub(crate) fn freeze(&self, member: usize) -> anyhow::Result<()> {
+        let id = self.0[member]
+            .child
+            .as_ref()
+            .and_then(Child::id)
+            .context("killed already")?;
+        let pid = rustix::process::Pid::from_raw(id.try_into()?).context("no process id")?;
+        Ok(rustix::process::kill_process(
+            pid,
+            rustix::process::Signal::STOP,
+        )?)
+    }
+
     /// Starts a killed member on what it left on its disk.
     pub(crate) fn restart(&mut self, member: usize) -> anyhow::Result<()> {
         let member = &mut self.0[member];

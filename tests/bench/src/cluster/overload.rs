@@ -2,6 +2,7 @@
 
 use super::aiex::{Aiex, create_session};
 use super::driver::{Calls, Cluster, Driver};
+use super::numbered_notes::NumberedNotes;
 use super::open_loop::Trickle;
 use super::system::System;
 use crate::Bench;
@@ -10,7 +11,6 @@ use crate::distribution::Distribution;
 use crate::report::{Goal, Line, Report};
 use crate::turns::provider;
 use crate::turns::worker::{SLOW, Work, Worker};
-use aiex_proto::v1::ListSessionsRequest;
 use anyhow::{Context as _, Result};
 use futures_util::future::try_join_all;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
             let mut etcd = System::Etcd
                 .start(bench, &bench.folder("overload-etcd")?)
                 .await?;
-            let driver = etcd.connect(CLIENTS, Calls::PerWrite).await?;
+            let driver = etcd.connect(CLIENTS, Calls::OwnConnection).await?;
             overload(etcd.as_mut(), driver, System::Etcd, bench.window, report).await?;
         }
         Ok(())
@@ -47,10 +47,9 @@ async fn beside_turns(bench: &Bench, report: &mut Report) -> Result<()> {
     let mut aiex =
         Aiex::configured(&bench.binaries, &bench.folder(AREA)?, &provider::start()?).await?;
     tokio::time::sleep_until(tokio::time::Instant::now() + SETTLING).await;
-    let (client, driver) = (
-        &aiex.any().await?,
-        aiex.connect(CLIENTS, Calls::PerWrite).await?,
-    );
+    let client = &aiex.any().await?;
+    let notes = Arc::new(NumberedNotes::connect(&aiex, CLIENTS).await?);
+    let driver: Arc<dyn Driver> = Arc::clone(&notes) as _;
     let steps = 1 + bench.window.as_secs() as usize / 5;
     let turns = try_join_all((0..TURNS).map(async |_| {
         Worker::attach(client, create_session(client).await?, 0)
@@ -58,40 +57,34 @@ async fn beside_turns(bench: &Bench, report: &mut Report) -> Result<()> {
             .turn(SLOW, Work::Reads(steps), 8 << 10)
             .await
     }));
-    let (acknowledged, turns) = tokio::try_join!(
+    let ((), turns) = tokio::try_join!(
         overload(&mut aiex, driver, System::Aiex, bench.window, report),
         turns
     )?;
-    let sessions = client.list(ListSessionsRequest::default()).await?.sessions;
-    let stored: u64 = sessions
-        .iter()
-        .filter(|it| it.turns == 0)
-        .map(|it| it.head_seq - 1)
-        .sum();
+    let (acknowledged, lost) = notes.count_lost().await?;
     report.add(
         Line::new(
             AREA,
-            "Aiex: acknowledged writes beyond those stored",
-            acknowledged.saturating_sub(stored) as f64,
+            "Aiex: acknowledged writes that are not stored",
+            lost as f64,
             "",
         )
         .goal(Goal::at_most(0.0))
         .note(format!(
-            "{acknowledged} counted, {stored} stored; {} of {TURNS} running turns completed",
+            "of {acknowledged}; {} of {TURNS} running turns completed",
             turns.len()
         )),
     );
     Ok(())
 }
 
-/// Gives the writes that were counted as acknowledged.
 async fn overload(
     cluster: &mut dyn Cluster,
     driver: Arc<dyn Driver>,
     system: System,
     time: Duration,
     report: &mut Report,
-) -> Result<u64> {
+) -> Result<()> {
     let calm = latency(&driver, Duration::from_secs(2)).await?.median();
     let (terms, writer) = (cluster.terms().await?, Arc::clone(&driver));
     let peak = closed_loop::run(
@@ -157,7 +150,7 @@ async fn overload(
     } else {
         line
     });
-    Ok(peak.times.count() + completed)
+    Ok(())
 }
 
 /// The time until the median latency is within twice the `calm` one.

@@ -223,7 +223,7 @@ async fn any_replica_reads_at_the_leaders_position_and_sees_every_write() {
         cluster.add(A, "k").await;
         let index = cluster.nodes[&leader].group(A).read_index().await.unwrap();
         for node in cluster.nodes.values() {
-            let read = |state: &dyn StateReader| state.get(b"k");
+            let read = |state: &dyn StateReader| state.try_get(b"k").unwrap();
             let found = node.group(A).read_at(index, LIMIT, read).await.unwrap();
             let total = u64::from_le_bytes(found.unwrap().try_into().unwrap());
             assert_eq!(total, round, "on node {}", node.id);
@@ -239,7 +239,10 @@ async fn any_replica_reads_at_the_leaders_position_and_sees_every_write() {
     let short = Duration::from_millis(20);
     let early = group.read_at(u64::MAX, short, |_| ()).await;
     assert!(matches!(early, Err(Error::Unavailable { .. })), "{early:?}");
-    group.read_local(|state| state.get(b"k")).await.unwrap();
+    group
+        .read_local(|state| state.try_get(b"k").unwrap())
+        .await
+        .unwrap();
     cluster.stop().await;
 }
 

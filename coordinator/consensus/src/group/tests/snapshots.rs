@@ -130,7 +130,7 @@ async fn a_laggard_catches_up_and_starts_again(disks: Vec<Disk>) {
     let node = &cluster.nodes[&lagging];
     assert_eq!(node.state.current(A), 1, "it was not a snapshot");
     assert!(*node.group(A).applied().borrow() > before);
-    let read = |state: &dyn StateReader| state.scan_prefix(b"", b"", 1000).len();
+    let read = |state: &dyn StateReader| state.try_scan(b"", b"", 1000).unwrap().len();
     let found = node.group(A).read_local(read).await.unwrap();
     assert_eq!(found, KEYS + 1, "reads use the old state");
 
@@ -288,7 +288,7 @@ async fn a_replica_that_left_is_erased_and_may_return() {
         .await
         .unwrap();
     let index = new.group(A).read_index().await.unwrap();
-    let read = |state: &dyn StateReader| state.get(b"k");
+    let read = |state: &dyn StateReader| state.try_get(b"k").unwrap();
     let found = again.read_at(index, LIMIT, read).await.unwrap().unwrap();
     assert_eq!(u64::from_le_bytes(found.try_into().unwrap()), 6);
     let seen = new.group(A).membership().version;

@@ -49,6 +49,11 @@ impl v1::bulk_server::Bulk for SnapshotService {
         if let Some(problem) = hello_problem(&hello, &self.cluster, self.node, None) {
             return Err(Status::permission_denied(problem));
         }
+        if self.groups.is_shut_out(aiex_placement::NodeId(hello.from)) {
+            return Err(Status::permission_denied(
+                "the calling node was removed from the cluster",
+            ));
+        }
         let (out, receipts) = mpsc::channel(QUEUE_MESSAGES);
         let receiving = IncomingSnapshot {
             groups: Arc::clone(&self.groups),
