@@ -105,7 +105,7 @@ fn finish_the_upgrade(world: &mut World, session: &str) -> Result<()> {
     note(world, 0, "one")?;
     note(world, 1, "two")?;
     world
-        .run(0, &["set", "cluster", "--feature-level", "5"])?
+        .run(0, &["set", "cluster", "--feature-level", "6"])?
         .expect(0)?;
     for node in 0..3 {
         note(world, node, "more")?;

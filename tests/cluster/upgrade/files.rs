@@ -72,7 +72,7 @@ fn what_the_earlier_release_wrote_opens_whole() -> Result<()> {
 /// A node without peers gets to the newest level in one step, and then has its features.
 fn finish_upgrade(estate: &Estate) -> Result<()> {
     let aiex = binary("aiex")?;
-    estate.run(&aiex, &["set", "cluster", "--feature-level", "5"])?;
+    estate.run(&aiex, &["set", "cluster", "--feature-level", "6"])?;
     let nodes = estate.run(&aiex, &["list", "nodes"])?.stdout;
     ensure!(nodes.contains(env!("CARGO_PKG_VERSION")), "{nodes}");
     estate.run(&aiex, &["ask", "--plan", "--model", "over-openai", "how?"])?;
