@@ -55,7 +55,7 @@ pub struct BackupLink {
 /// Which backup is wanted.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct BackupScope<'a> {
-    /// For a link of a chain: the cursor that the chain has reached.
+    /// For a link of a chain: the cursor that the chain has reached. An empty or unusable one gives a whole backup.
     pub chain: Option<&'a [u8]>,
     /// Leaves out shards without a quorum, except in the first link of a chain. A later link catches up with them.
     pub allows_incomplete: bool,

@@ -369,43 +369,7 @@ impl Handle {
     ///
     /// # Errors
     /// [`Error::Unavailable`] when a shard cannot be read or `out` is closed, [`Error::Storage`].
-    pub fn back_up(
-        &self,
-        key: String,
-        out: mpsc::Sender<Bytes>,
-    ) -> BoxFuture<'_, Result<(), Error>> {
-        Box::pin(async move {
-            backup::write(&self.local()?, key, BackupScope::default(), out).await?;
-            Ok(())
-        })
-    }
-
-    /// As [`Handle::back_up`], for a chain: writes only what has changed since the backup that returned `cursor`, through
-    /// whichever node. Writes a whole copy for a cursor that is empty or of another cluster, and below feature level 4.
-    ///
-    /// # Errors
-    /// As [`Handle::back_up`].
-    pub fn back_up_after<'a>(
-        &'a self,
-        key: String,
-        cursor: &'a [u8],
-        out: mpsc::Sender<Bytes>,
-    ) -> BoxFuture<'a, Result<BackupLink, Error>> {
-        self.back_up_as(
-            key,
-            BackupScope {
-                chain: Some(cursor),
-                allows_incomplete: false,
-            },
-            out,
-        )
-    }
-
-    /// Either of the two, as `scope` says.
-    ///
-    /// # Errors
-    /// As [`Handle::back_up`].
-    pub fn back_up_as<'a>(
+    pub fn back_up<'a>(
         &'a self,
         key: String,
         scope: BackupScope<'a>,

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use aiex_placement::{NodeId, PlacementTable};
+use aiex_placement::{NodeId, PlacementTable, Quorum};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 
 use crate::{
@@ -33,9 +33,16 @@ pub(crate) async fn check_at_start(local: &LocalNode) -> Result<(), Error> {
         local
             .candidates(METADATA)
             .into_iter()
-            .map(|node| local.ping(node)),
+            .map(|node| async move { local.ping(node).await.map(|()| node) }),
     );
-    while let Some(Err(_)) = answers.next().await {}
+    // one answer may come from a node that was removed together with this one
+    let voters = local.metadata.membership().voters;
+    let mut answered = vec![local.node];
+    while !Quorum::of(&voters, |node| answered.contains(&node)).holds()
+        && let Some(answer) = answers.next().await
+    {
+        answered.extend(answer);
+    }
     check_member(&local.table(), local.node)
 }
 

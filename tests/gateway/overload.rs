@@ -66,6 +66,11 @@ fn a_full_node_says_how_long_to_wait_and_takes_the_prompt_afterwards() -> Result
         answer.body
     );
     world.aiex("list models")?;
+    runtime.block_on(client.for_running_turn().create(CreateSessionRequest {
+        request_id: "subtask".into(),
+        project: "shop".into(),
+        ..Default::default()
+    }))?;
 
     let before = shed()?;
     let turn = async {

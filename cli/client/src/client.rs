@@ -168,7 +168,7 @@ impl Client {
         }
     }
 
-    /// The same connection for calls that a running turn needs, which an overloaded node does not refuse.
+    /// The same connection for calls that a running turn needs, which an overloaded node refuses last.
     #[must_use]
     pub fn for_running_turn(&self) -> Self {
         Self {

@@ -34,7 +34,10 @@ async fn copy(handle: &Handle) -> Vec<u8> {
         }
         whole
     };
-    let (written, whole) = tokio::join!(handle.back_up(KEY.to_owned(), out), taken);
+    let (written, whole) = tokio::join!(
+        handle.back_up(KEY.to_owned(), Default::default(), out),
+        taken
+    );
     written.unwrap();
     whole
 }

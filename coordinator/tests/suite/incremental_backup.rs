@@ -45,7 +45,11 @@ impl Shelf {
                 bytes.extend_from_slice(&piece);
             }
         };
-        let written = handle.back_up_after(KEY.to_owned(), &self.cursor, out);
+        let scope = aiex_coordinator::BackupScope {
+            chain: Some(&self.cursor),
+            allows_incomplete: false,
+        };
+        let written = handle.back_up(KEY.to_owned(), scope, out);
         let link = tokio::join!(written, taken).0.unwrap();
         assert_eq!(link.incremental, !self.files.is_empty());
         let file = self.folder.path().join(match self.files.len() {

@@ -133,7 +133,6 @@ impl ClusterView {
             return false;
         };
         let metadata = &here.metadata;
-
         let is_led = metadata
             .leader
             .is_some_and(|leader| self.report(leader).is_some());

@@ -1,4 +1,4 @@
-//! Refuses work early when the node has too much: first lists, then new work, never what running turns need (ADR 0044).
+//! Refuses work early when the node has too much: first lists, then new work, last subtasks (ADR 0044).
 
 use crate::metrics;
 use aiex_governance::Refusal;
@@ -19,6 +19,8 @@ const PROBES: usize = 4;
 pub(crate) enum Deferrable {
     Lists,
     NewWork,
+    /// Any caller can claim it, so it has a limit, too.
+    Subtask,
 }
 
 impl Deferrable {
@@ -35,11 +37,20 @@ impl Deferrable {
         }
     }
 
+    /// The same work when its caller says that a running turn needs it.
+    pub(crate) const fn for_running_turn(self) -> Self {
+        match self {
+            Self::Lists => Self::Lists,
+            Self::NewWork | Self::Subtask => Self::Subtask,
+        }
+    }
+
     /// Its label, and from how many calls in flight and how many milliseconds of delay it is refused.
     const fn limits(self) -> (&'static str, usize, u64) {
         match self {
             Self::Lists => ("lists", 256, 100),
             Self::NewWork => ("new_work", NEW_WORK_CALLS_MAX, 250),
+            Self::Subtask => ("subtask", 2 * NEW_WORK_CALLS_MAX, u64::MAX),
         }
     }
 }
@@ -101,8 +112,13 @@ mod tests {
     fn lists_are_refused_first_and_running_turns_never() {
         let load = NodeLoad::default();
         let fill = |work| Vec::from_iter((0..2_000).map_while(|_| load.admit(work).ok()));
-        let held = [fill(Lists), fill(NewWork)];
-        assert_eq!(held.each_ref().map(Vec::len), [256, 256]);
+        let held = [
+            fill(Lists),
+            fill(NewWork),
+            fill(Lists.for_running_turn()),
+            fill(NewWork.for_running_turn()),
+        ];
+        assert_eq!(held.each_ref().map(Vec::len), [256, 256, 0, 512]);
         assert_eq!(
             load.admit(NewWork).err().unwrap().retry_after,
             Some(RETRY_AFTER)

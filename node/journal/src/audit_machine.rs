@@ -58,8 +58,15 @@ pub(crate) fn has_batch(state: &dyn StateTx, batch: &str) -> bool {
 
 pub(crate) fn retire_data_keys(tx: &mut dyn StateTx, version: u32) -> ApplyResult {
     if version > resealing(tx).unwrap_or_default().version {
-        let (next, end) = (0, size(tx).unwrap_or_default());
-        tx.put(RESEALING, &to_bytes(&Resealing { version, next, end }));
+        let end = size(tx).unwrap_or_default();
+        tx.put(
+            RESEALING,
+            &to_bytes(&Resealing {
+                version,
+                next: 0,
+                end,
+            }),
+        );
     }
     ApplyResult::Done
 }
@@ -108,7 +115,8 @@ pub(crate) fn append_once(tx: &mut dyn StateTx, batch: &str, records: &[&[u8]]) 
 
 /// Drops bodies from the oldest on, up to the first record that is not older; refused when there is none.
 pub(crate) fn expire(tx: &mut dyn StateTx, before_unix_ms: i64, tombstone: &[u8]) -> ApplyResult {
-    let (first, mut has_dropped) = (number(tx, UNEXPIRED).unwrap_or_default(), false);
+    let first = number(tx, UNEXPIRED).unwrap_or_default();
+    let mut has_dropped = false;
     let mut next = first;
     while next < first + EXPIRED_AT_ONCE
         && let Some(stored) = tx.get(&numbered(RECORDS, next))

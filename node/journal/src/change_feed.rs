@@ -90,7 +90,7 @@ mod tests {
         assert_eq!(
             since(&state, 2, RING + 2)
                 .unwrap()
-                .map(|it| it.len() as u64),
+                .map(|changed| changed.len() as u64),
             Some(RING)
         );
         assert_eq!(since(&state, 1, RING + 2).unwrap(), None);

@@ -63,7 +63,7 @@ pub(crate) fn copy_shared(
     let next = first.saturating_add(events.len() as Seq);
     let range = shared_range(tx, fork)
         .unwrap_or_default()
-        .filter(|it| it.first == first && next <= it.last + 1);
+        .filter(|range| range.first == first && next <= range.last + 1);
     let Some(mut range) = range else {
         return ApplyResult::Refused;
     };

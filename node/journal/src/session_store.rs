@@ -26,7 +26,6 @@ use crate::error::Error;
 use crate::metrics as names;
 use crate::record_key;
 use crate::sealed_blob::SealedBlobs;
-
 use crate::session_keys::{OpenedKeys, SessionKeys};
 use aiex_coordinator::{Handle, ShardId, StateReader};
 use aiex_security::MasterKey;

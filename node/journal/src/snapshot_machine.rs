@@ -59,7 +59,9 @@ pub(crate) fn delete(tx: &mut dyn StateTx, session: SessionId) {
 
 fn kept(state: &dyn StateReader, session: SessionId) -> Result<KeptSnapshots, ReadFailed> {
     let stored = state.try_get(&record_key::snapshots(session))?;
-    Ok(stored.and_then(|it| from_bytes(&it)).unwrap_or_default())
+    Ok(stored
+        .and_then(|bytes| from_bytes(&bytes))
+        .unwrap_or_default())
 }
 
 #[cfg(test)]

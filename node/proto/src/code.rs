@@ -26,5 +26,5 @@ pub const fn http_status(code: ErrorCode) -> u16 {
 /// Metadata key of an overloaded node's refusal: the milliseconds to wait, under the name that gRPC clients know.
 pub const RETRY_AFTER_HEADER: &str = "grpc-retry-pushback-ms";
 
-/// Metadata key of a call that a running turn needs, which an overloaded node therefore takes.
+/// Metadata key of a call that a running turn needs, which an overloaded node refuses last.
 pub const RUNNING_TURN_HEADER: &str = "aiex-running-turn";

@@ -204,7 +204,7 @@ async fn back_up(
         chain: wanted.chained.then_some(&wanted.after),
         allows_incomplete: wanted.allow_incomplete,
     };
-    let link = cluster.back_up_as(key, scope, pieces).await?;
+    let link = cluster.back_up(key, scope, pieces).await?;
     let ids = |versions: Vec<KeyVersion>| versions.into_iter().map(|key| key.id);
     match ids(versions).eq(ids(keys.refresh().await?.versions()))
         && is_audited == services.journal.is_audited()

@@ -28,9 +28,11 @@ pub(crate) async fn admit(
     mut request: Request,
     next: Next,
 ) -> Response {
-    let admitted = Deferrable::of_rpc(request.uri().path())
-        .filter(|_| !request.headers().contains_key(RUNNING_TURN_HEADER))
-        .map(|it| services.load.admit(it));
+    let mut work = Deferrable::of_rpc(request.uri().path());
+    if request.headers().contains_key(RUNNING_TURN_HEADER) {
+        work = work.map(Deferrable::for_running_turn);
+    }
+    let admitted = work.map(|work| services.load.admit(work));
     if let Some(Err(refusal)) = admitted {
         return Status::from(refusal).into_http();
     }

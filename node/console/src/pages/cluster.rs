@@ -81,7 +81,8 @@ pub(super) fn health(cluster: &v1::ClusterStatus) -> Markup {
     let Some((worst, others)) = cluster.problems.split_first() else {
         return html! { p.dot.ok {
             "The cluster is healthy: " (counted(cluster.nodes.len(), "node")) ", " (counted(cluster.shards.len(), "shard")) "."
-            @if let Some(tolerance) = cluster.tolerance().filter(|_| cluster.nodes.len() > 1) { " It tolerates " (tolerance) "." } @if cluster.paused { " Shard moves are paused." }
+            @if let Some(tolerance) = cluster.tolerance().filter(|_| cluster.nodes.len() > 1) { " It tolerates " (tolerance) "." }
+            @if cluster.paused { " Shard moves are paused." }
         } };
     };
     let said = |it: &v1::HealthProblem| html! { (it.message) @if it.since_unix_ms > 0 { " (since " (time(it.since_unix_ms)) " UTC)" } ". " };

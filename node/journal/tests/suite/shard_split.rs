@@ -26,7 +26,10 @@ async fn back_up(node: &Node, file: &Path) {
             whole.extend_from_slice(&piece);
         }
     };
-    let (written, ()) = tokio::join!(node.handle.back_up(KEY.to_owned(), out), taken);
+    let (written, ()) = tokio::join!(
+        node.handle.back_up(KEY.to_owned(), Default::default(), out),
+        taken
+    );
     written.unwrap();
     std::fs::write(file, whole).unwrap();
 }
