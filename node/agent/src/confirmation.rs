@@ -84,7 +84,7 @@ fn unconfirmed(calls: &[FinishedToolCall]) -> Option<BTreeSet<&String>> {
             .iter()
             .any(|it| [RunCommand::NAME, RunTests::NAME].contains(&&*it.name) && it.status == "ok");
         if !has_run_since
-            && (is_confirmation(&calls[at]) || verdict(&calls[at]).is_some_and(|it| !holds(it)))
+            && (is_confirmation(&calls[at]) || verdict(&calls[at]).is_some_and(is_final_failure))
         {
             return None;
         }
@@ -154,6 +154,12 @@ fn holds(verdict: &Verdict) -> bool {
     !verdict.has_failed() && verdict.obstacle().is_none()
 }
 
+/// A red test, perhaps an intended one, must not hide what the files that were left for later would show.
+fn is_final_failure(verdict: &Verdict) -> bool {
+    let mut tests = verdict.steps.iter().flat_map(|step| &step.tests);
+    !holds(verdict) && tests.all(|tests| tests.files.deferred == 0)
+}
+
 /// The ids of a model's own calls begin otherwise.
 fn is_confirmation(call: &FinishedToolCall) -> bool {
     call.call_id.starts_with(TOOL)
@@ -200,6 +206,14 @@ mod tests {
         ] {
             assert_eq!(is_asked_for(&calls, is_inherited), expected, "{calls:?}");
         }
+    }
+
+    #[test]
+    fn files_that_a_red_edit_left_out_run_in_the_last_check() {
+        let mut red = call("failed a.ex");
+        red.verdict.as_mut().unwrap().steps[0].tests =
+            serde_json::from_value(json!({"files": {"deferred": 1}})).unwrap();
+        assert_eq!(unconfirmed(&[red]).unwrap().len(), 1);
     }
 
     #[test]
