@@ -71,7 +71,7 @@ pub(crate) struct HeadRead {
     pub(crate) head: u64,
 }
 
-/// A node looks for a leader for 10 s, and may be paused meanwhile.
+/// A node refuses a list after 12 s, and may be paused meanwhile.
 pub(crate) const LIST_LIMIT: std::time::Duration = std::time::Duration::from_secs(15);
 
 /// One node was asked for all sessions.

@@ -125,7 +125,7 @@ impl From<aiex_agent::Error> for Refusal {
             E::Unavailable(_) | E::Elsewhere { .. } | E::ShuttingDown => Self::new(
                 ErrorCode::Unavailable,
                 message,
-                "try again; completed steps are saved",
+                "try again; completed steps are saved. If it persists, see: aiex show cluster",
             ),
             E::Damaged(_) => {
                 tracing::error!(%message, "stored data is damaged");
@@ -164,9 +164,11 @@ impl From<aiex_session::StoreError> for Refusal {
                 "split the request into smaller ones",
             ),
             E::Invalid(_) => Self::invalid(message, "this is a bug; report it with the node's log"),
-            E::Unavailable(_) | E::Elsewhere { .. } => {
-                Self::new(ErrorCode::Unavailable, message, "try again")
-            }
+            E::Unavailable(_) | E::Elsewhere { .. } => Self::new(
+                ErrorCode::Unavailable,
+                message,
+                "try again; if it persists, see: aiex show cluster",
+            ),
             E::Damaged(_) => {
                 tracing::error!(%message, "stored data is damaged");
                 Self::new(ErrorCode::Internal, message, "see the node's log")

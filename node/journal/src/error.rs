@@ -39,6 +39,8 @@ pub enum Error {
     Refused,
     #[error("a background task of the session store did not finish: {0}")]
     Task(String),
+    #[error("not every shard answered the list within {} s", .0.as_secs())]
+    ListTooSlow(std::time::Duration),
 }
 
 impl Error {
@@ -85,6 +87,7 @@ impl From<Error> for StoreError {
             | Error::Seal(_)
             | Error::Refused
             | Error::Task(_)
+            | Error::ListTooSlow(_)
             | Error::NotPurged { .. } => Self::Unavailable(error.to_string()),
         }
     }

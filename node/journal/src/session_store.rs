@@ -187,11 +187,7 @@ impl EventStore for SessionStore {
     }
 
     fn find(&self, query: SessionQuery) -> StoreFuture<'_, SessionPage> {
-        Box::pin(async move {
-            self.find_in(self.all_shards(), query)
-                .await
-                .map_err(refused)
-        })
+        Box::pin(async move { self.find_in_time(query).await.map_err(refused) })
     }
 
     fn snapshot(&self, session: SessionId, until: Seq) -> StoreFuture<'_, Option<Vec<u8>>> {

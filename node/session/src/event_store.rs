@@ -114,7 +114,7 @@ pub enum StoreError {
     #[error("invalid write to the session's event log: {0}")]
     Invalid(String),
     /// No leader, no quorum, shutting down: safe to repeat with the same request id.
-    #[error("the session's shard is unavailable: {0}")]
+    #[error("{0}")]
     Unavailable(String),
     #[error("stored data cannot be read: {0}")]
     Damaged(String),

@@ -10,9 +10,12 @@ use aiex_session::{SessionId, SessionPage, SessionQuery};
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// A shard is asked for so many times more sessions when the filter left too few.
 const WIDENING: usize = 8;
+/// Longer than the search for a leader, whose error says more.
+const LIST_LIMIT: Duration = Duration::from_secs(12);
 
 impl SessionStore {
     /// From now on other nodes may ask for lists of the shards here. They are answered on the present runtime.
@@ -88,6 +91,19 @@ impl SessionStore {
             next,
             missing,
         })
+    }
+
+    /// A page for a caller that waits. An index that was begun is finished, so the next try is quicker.
+    pub(super) async fn find_in_time(&self, query: SessionQuery) -> Result<SessionPage, Error> {
+        let page = self.find_in(self.all_shards(), query);
+        // without a change feed nothing is kept, and every try would be as slow
+        if !self.has_growth_formats() {
+            return page.await;
+        }
+        let limit = self.handle.stretched(LIST_LIMIT);
+        tokio::time::timeout(limit, page)
+            .await
+            .map_err(|_| Error::ListTooSlow(limit))?
     }
 
     pub(super) fn all_shards(&self) -> Vec<ShardId> {
