@@ -14,7 +14,7 @@ impl Checkpoints<'_> {
         call_id: &str,
         [before, after]: [ObjectId; 2],
         writers: Option<&Writers>,
-    ) -> Result<Option<Checkpoint>, Error> {
+    ) -> Result<Option<(Checkpoint, Vec<std::path::PathBuf>)>, Error> {
         if let Some(writers) = writers.filter(|writers| !writers.has_gaps)
             && self.leaves_all_out(after, writers)?
         {
@@ -25,11 +25,12 @@ impl Checkpoints<'_> {
             ..Evidence::default()
         }
         .attribute(&mut self.objects, [before, after], true)?;
-        let changes = self.changes(before, after)?;
-        if changes
-            .iter()
-            .all(|change| found.authors.of(&change.path) == Author::Others)
-        {
+        let changed = self
+            .changes(before, after)?
+            .into_iter()
+            .map(|change| change.path);
+        let paths = Vec::from_iter(changed.filter(|path| found.authors.of(path) != Author::Others));
+        if paths.is_empty() {
             return Ok(None);
         }
         self.write(Checkpoint {
@@ -37,7 +38,7 @@ impl Checkpoints<'_> {
             authors: Some(found.authors),
             ..self.next("background commands", call_id, before)?
         })
-        .map(Some)
+        .map(|step| Some((step, paths)))
     }
 
     /// A server that only builds assets needs no earlier tree, which may be pruned by now.

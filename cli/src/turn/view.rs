@@ -405,7 +405,7 @@ impl<'a> View<'a> {
             }
             TurnEnd::LimitReached { limit } => self.output.failure(
                 ErrorCode::LimitReached.as_str(),
-                &format!("the turn reached its limit of {limit}"),
+                &limit_message(limit),
                 "split the task, or continue with: aiex ask --continue",
             ),
         }
@@ -452,4 +452,15 @@ impl<'a> View<'a> {
             Ok(())
         }
     }
+}
+
+/// Released scripts may look for the limit's name, so its option is added to it.
+fn limit_message(limit: &str) -> String {
+    let option = match limit {
+        "model_calls" => " (--max-steps, or the node's limit)",
+        "time" => " (--max-minutes, or the node's limit)",
+        "cost" => " (--max-cost, or the node's limit)",
+        _ => "",
+    };
+    format!("the turn reached its limit of {limit}{option}")
 }

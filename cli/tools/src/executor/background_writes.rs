@@ -1,5 +1,7 @@
 //! What background commands write after their calls is the session's work, too. It becomes a step of the latest call.
 
+use std::{collections::BTreeSet, path::PathBuf};
+
 use aiex_checkpoints::{Checkpoints, Config, Error, ObjectId, TakeBackScope, WorkStep};
 use aiex_contract::Writers;
 use serde::{Deserialize, Serialize};
@@ -15,6 +17,8 @@ use crate::{
 pub(crate) struct BackgroundWrites {
     commands: Vec<WatchedCommand>,
     session: Option<(Config, SessionRecord)>,
+    /// Recorded, and not yet named to the person.
+    unnamed: BTreeSet<PathBuf>,
 }
 
 struct WatchedCommand {
@@ -79,6 +83,7 @@ impl BackgroundWrites {
         };
         // before the look, so that a command's last write is in it
         let have_ended = Vec::from_iter(self.commands.iter().map(|command| (command.has_ended)()));
+        let mut written = Vec::new();
         let has_written = self.attempt(|store, record| {
             let mut seen = self.writers(WriteWatch::take);
             let next = BackgroundMark {
@@ -94,7 +99,8 @@ impl BackgroundWrites {
             } else {
                 store.keep_background(&next.call_id, [mark.tree, next.tree], writers.as_ref())?
             };
-            if let Some(kept) = &kept {
+            if let Some((kept, paths)) = &kept {
+                written.clone_from(paths);
                 record.set_unchecked(true);
                 record.set_step(
                     kept.number,
@@ -110,7 +116,15 @@ impl BackgroundWrites {
         });
         let mut have_ended = have_ended.into_iter();
         self.commands.retain(|_| have_ended.next() != Some(true));
+        self.unnamed.extend(written);
         has_written
+    }
+
+    /// Names each recorded write once.
+    pub(super) fn take_notice(&mut self) -> Option<String> {
+        let paths = Vec::from_iter(std::mem::take(&mut self.unnamed));
+        let names = aiex_checkpoints::named(&paths);
+        (!paths.is_empty()).then(|| format!("changed while a background command ran: {names}"))
     }
 
     fn writers(&self, read: fn(&WriteWatch) -> Option<Writers>) -> Vec<Option<Writers>> {

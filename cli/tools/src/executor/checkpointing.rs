@@ -32,7 +32,7 @@ impl Executor {
         self
     }
 
-    /// Gives the outcome, and a warning when no checkpoint could be made.
+    /// Gives the outcome, and a warning when no checkpoint could be made or a background command wrote files.
     pub fn with_checkpoint(
         &self,
         call: &ToolCall,
@@ -59,7 +59,10 @@ impl Executor {
         if (has_written_before || has_written || may_write_later) && !is_last_check {
             self.ask_for_last_check(&mut outcome);
         }
-        (outcome, warning)
+        (
+            outcome,
+            warning.or_else(|| self.background.writes().take_notice()),
+        )
     }
 
     pub(super) fn record_background_writes(&self) -> bool {

@@ -57,3 +57,15 @@ fn after_a_crash_all_since_the_last_look_counts() {
     assert!(project.executor.has_unchecked_work_of("session"));
     assert_eq!(work(&project), ["late", "mine"]);
 }
+
+#[test]
+fn a_late_write_is_named_once() {
+    let project = started();
+    let warning = || {
+        let call = project.call("list_files", &json!({}));
+        let run = || project.executor.run(&call);
+        project.executor.with_checkpoint(&call, None, run).1
+    };
+    assert!(warning().unwrap().ends_with("background command ran: late"));
+    assert_eq!(warning(), None);
+}

@@ -161,7 +161,7 @@ impl Project {
         self.run_under(rules, "run_command", json!({"argv": ["sh", "-c", script]}))
     }
 
-    fn call(&self, name: &str, arguments: &Value) -> ToolCall {
+    pub fn call(&self, name: &str, arguments: &Value) -> ToolCall {
         self.next.set(self.next.get() + 1);
         ToolCall {
             call_id: format!("call-{}", self.next.get()),
