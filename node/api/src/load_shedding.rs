@@ -10,6 +10,8 @@ use tower::retry::budget::TpsBudget;
 /// What a refused caller is told to wait.
 pub(crate) const RETRY_AFTER: Duration = Duration::from_secs(1);
 pub(crate) const NEW_WORK_CALLS_MAX: usize = 512;
+/// Admitted at any delay. Refusals take processor time too, so the delay may last while nothing gets done.
+const NEW_WORK_CALLS_MIN: usize = 128;
 const PROBE_EVERY: Duration = Duration::from_millis(500);
 /// The least of so many delays counts: a burst passes, a standing queue does not.
 const PROBES: usize = 4;
@@ -81,7 +83,8 @@ impl NodeLoad {
             self.in_flight.fetch_add(1, Relaxed),
             AdmittedCall(&self.in_flight),
         );
-        if others < calls_max && self.delay_ms.load(Relaxed) < delay_ms_max {
+        let is_minimum = work == Deferrable::NewWork && others < NEW_WORK_CALLS_MIN;
+        if is_minimum || others < calls_max && self.delay_ms.load(Relaxed) < delay_ms_max {
             return Ok(admitted);
         }
         metrics::shed(label);
@@ -124,13 +127,9 @@ mod tests {
             Some(RETRY_AFTER)
         );
         drop(held);
-        for (delay_ms, admitted) in [
-            (0, [true, true]),
-            (100, [false, true]),
-            (250, [false, false]),
-        ] {
+        for (delay_ms, admitted) in [(0, [256, 512]), (100, [0, 512]), (250, [0, 128])] {
             load.delay_ms.store(delay_ms, Relaxed);
-            assert_eq!([Lists, NewWork].map(|it| load.admit(it).is_ok()), admitted);
+            assert_eq!([Lists, NewWork].map(|work| fill(work).len()), admitted);
         }
         assert_eq!(
             ["/aiex.v1.Sessions/Attach", "/aiex.v1.Sessions/List"].map(Deferrable::of_rpc),

@@ -43,21 +43,20 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
 
 async fn first_list(bench: &Bench, nodes: usize) -> Result<(Duration, Aiex)> {
     let home = bench.folder(&format!("{AREA}-{nodes}"))?;
-    // eight shards, so that each of seven nodes leads one
+    // eight shards, so that each of seven nodes holds some
     let mut aiex = Aiex::configured(&bench.binaries, &home, "[node]\nplanned_nodes = 4\n").await?;
     for _ in MEMBERS..nodes {
         aiex.add_node().await?;
     }
-    wait_for("every node to lead something", async || {
-        aiex.settled().await
-    })
-    .await?;
+    wait_for("all nodes to join", async || aiex.whole().await).await?;
+    sleep_until(Instant::now() + SETTLING).await;
     let clients = aiex.connect_each().await?;
     let created = stream::iter(clients.iter().cycle().take(SESSIONS)).map(create_session);
     created
         .buffer_unordered(CREATED_AT_ONCE)
         .try_for_each(async |_| Ok(()))
         .await?;
+    wait_for("the shards to settle", async || aiex.whole().await).await?;
     sleep_until(Instant::now() + SETTLING).await;
     Ok((list(&clients[nodes - 1]).await?, aiex))
 }
