@@ -104,6 +104,8 @@ impl ReviewChanges {
 Examples:
   aiex verify changes                         uncommitted changes, staged or not
   aiex verify changes --watch                 again whenever a file is saved
+  aiex verify changes test/cart_test.exs:12   only this test
+  aiex verify changes -- --include slow       with options for mix test
   aiex verify changes --since origin/main     this branch, in a pre-push hook or in CI")]
 pub(crate) struct VerifyChanges {
     /// All changes since HEAD diverged from this branch or commit
@@ -115,4 +117,13 @@ pub(crate) struct VerifyChanges {
     /// Run every test file, even without changes, and count every failure
     #[arg(long)]
     pub(crate) all: bool,
+    /// Keep the test map in this directory, for example one that CI caches
+    #[arg(long, value_name = "DIR")]
+    pub(crate) map: Option<std::path::PathBuf>,
+    /// Run only these tests, even without changes, and count every failure
+    #[arg(value_name = "PATH[:LINE]")]
+    pub(crate) paths: Vec<String>,
+    /// Passed on to mix test
+    #[arg(last = true, value_name = "MIX_TEST_OPTIONS")]
+    pub(crate) arguments: Vec<String>,
 }

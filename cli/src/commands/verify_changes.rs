@@ -1,5 +1,8 @@
 //! `aiex verify changes`: the verdict on the working tree, without a model or a node.
 
+mod saves;
+mod test_options;
+
 use crate::args::VerifyChanges;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -12,12 +15,13 @@ use crate::theme::Theme;
 use aiex_contract::{ErrorCode, Verdict, VerdictOutcome};
 use aiex_executor::tool_host::ToolHost;
 use aiex_tool_calls::Verify;
-use aiex_tools::{Requested, VerdictPurpose};
+use aiex_tools::{Echo, Requested, VerdictPurpose};
 use serde::Serialize;
-use std::time::{Duration, Instant};
+use std::path::Path;
+use std::sync::Arc;
 
-/// The shortest time between two looks at the tree; a large one is looked at less often.
-const WATCH_PAUSE: Duration = Duration::from_millis(150);
+/// Pieces of ExUnit's output that may wait to be printed.
+const ECHOED_MAX: usize = 256;
 
 #[derive(Debug, Serialize)]
 struct VerifiedChanges {
@@ -25,6 +29,9 @@ struct VerifiedChanges {
     files: Vec<String>,
     /// Their staged content differs from the working tree, and was not verified.
     partly_staged: Vec<String>,
+    /// Paths and options for `mix test`; with any, the verdict may not be about the whole suite.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    test_arguments: Vec<String>,
     /// `None` when there was nothing to verify.
     verdict: Option<Verdict>,
 }
@@ -43,7 +50,7 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyChanges) -> Result<Exit,
         let mut host = starting.ready().await?;
         let exit = invocation
             .interrupt
-            .or(verify(invocation, &mut host, args))
+            .or(verify(invocation, &mut host, args, &workplace.project.root))
             .await;
         host.cancel();
         exit.map(|it| {
@@ -60,13 +67,26 @@ async fn verify(
     invocation: &Invocation,
     host: &mut ToolHost,
     args: &VerifyChanges,
+    root: &Path,
 ) -> Result<Exit, Error> {
     let output = &invocation.output;
+    let tests = test_options::test_options(args, &invocation.environment.cwd, root)?;
+    let mut saves = saves::Saves::new(host.executor.file_hashes());
     loop {
-        let seen = host.executor.file_hashes();
-        let projects =
-            aiex_tools::suite_projects(seen.keys().map(String::as_str).filter(|_| args.all));
-        let report = once(invocation, host, args, projects).await?;
+        let mut requested = Requested::new(VerdictPurpose::Request, Default::default());
+        if !tests.paths.is_empty() {
+            requested.purpose = VerdictPurpose::WholeSuite;
+            requested.paths = tests
+                .paths
+                .iter()
+                .map(|(path, _)| directory_of(path, root))
+                .collect();
+        } else if args.all {
+            requested.purpose = VerdictPurpose::WholeSuite;
+            requested.paths = aiex_tools::suite_projects(saves.files.keys().map(String::as_str));
+        }
+        requested.tests = tests.clone();
+        let report = once(invocation, host, args, requested).await?;
         output.rest();
         if !report.partly_staged.is_empty() {
             output.warn(&printable(&format!("the staged version of {} differs from the working tree, and was not verified; use `git add`, or `git stash --keep-index`", report.partly_staged.join(", "))));
@@ -80,33 +100,42 @@ async fn verify(
             }
             output.line(&line)?;
         } else {
-            output.either(&report, |theme| report.text(theme))?;
+            match output.either(&report, |theme| report.text(theme)) {
+                Err(Error::BrokenPipe) => return Ok(report.exit()),
+                printed => printed?,
+            }
         }
         if !args.watch {
             return Ok(report.exit());
         }
         output.progress("waiting for changes; Ctrl-C stops");
-        let mut began = Instant::now();
-        while host.executor.file_hashes() == seen {
-            tokio::time::sleep(WATCH_PAUSE.max(began.elapsed() * 10)).await;
-            began = Instant::now();
-        }
+        saves.next(&host.executor, root).await?;
     }
+}
+
+/// It stands for its Mix project; a named file would also have to be formatted.
+fn directory_of(path: &aiex_tools::WorkspacePath, root: &Path) -> String {
+    let path = Path::new(path.as_str());
+    let directory = path
+        .ancestors()
+        .find(|place| *place != Path::new("") && root.join(place).is_dir());
+    directory.map_or_else(|| ".".to_owned(), |place| place.display().to_string())
 }
 
 async fn once(
     invocation: &Invocation,
     host: &mut ToolHost,
     args: &VerifyChanges,
-    projects: Vec<String>,
+    requested: Requested,
 ) -> Result<VerifiedChanges, Error> {
+    let is_absolute = requested.purpose.is_absolute();
     invocation.output.progress("reading the changes");
     let base = match host
         .executor
         .git()
         .base_since(args.since.as_deref().unwrap_or("HEAD"))
     {
-        Err(aiex_tools::Error::NoRepository) if args.all => Default::default(),
+        Err(aiex_tools::Error::NoRepository) if is_absolute => Default::default(),
         found => found.map_err(|error| {
             let hint = match error {
                 aiex_tools::Error::NoRepository => "without Git, run all tests: --all",
@@ -124,32 +153,47 @@ async fn once(
             |it| format!("since {it}"),
         ),
         files: base.paths().cloned().collect(),
+        test_arguments: [&args.paths[..], &args.arguments].concat(),
         verdict: None,
         partly_staged: partly_staged(host)?,
     };
-    if args.all && projects.is_empty() {
+    if is_absolute && requested.paths.is_empty() {
         return Err(Error::refused(
             ErrorCode::NotFound,
             "there is no mix.exs here",
             "change to a Mix project",
         ));
     }
-    if args.all || !report.files.is_empty() {
-        let purpose = if args.all {
-            VerdictPurpose::WholeSuite
-        } else {
-            VerdictPurpose::Request
-        };
-        let answered = host.verify(Requested {
-            paths: projects,
-            ..Requested::new(purpose, base)
-        })?;
-        let verdict = with_offers(host, invocation, answered).await?;
-        report.verdict = Some(
-            verdict.map_err(|it| Error::refused(ErrorCode::Internal, it.to_string(), it.hint()))?,
-        );
+    if is_absolute || !report.files.is_empty() {
+        report.verdict = Some(verdict(invocation, host, Requested { base, ..requested }).await?);
     }
     Ok(report)
+}
+
+/// Shows a person ExUnit's output meanwhile.
+async fn verdict(
+    invocation: &Invocation,
+    host: &mut ToolHost,
+    mut requested: Requested,
+) -> Result<Verdict, Error> {
+    let output = &invocation.output;
+    let (tell, mut printed) = tokio::sync::mpsc::channel(ECHOED_MAX);
+    let echo = Echo(Arc::new(move |text| {
+        tell.blocking_send(text.to_owned()).ok();
+    }));
+    requested.tests.echo = (!output.json && !invocation.global.quiet).then_some(echo);
+    let answered = host.verify(requested)?;
+    // ends when the request is dropped
+    let shown = async {
+        while let Some(text) = printed.recv().await {
+            output.rest();
+            // a reader that goes away, as `head` does, must not end the run with 0
+            output.piece(text.as_bytes()).ok();
+        }
+        output.end_line().ok();
+    };
+    let (verdict, ()) = tokio::join!(with_offers(host, invocation, answered), shown);
+    verdict?.map_err(|error| Error::refused(ErrorCode::Internal, error.to_string(), error.hint()))
 }
 
 fn partly_staged(host: &ToolHost) -> Result<Vec<String>, Error> {
@@ -181,6 +225,7 @@ impl VerifiedChanges {
             );
         };
         let heading = theme.strong(&match count {
+            0 if !self.test_arguments.is_empty() => "the chosen tests".to_owned(),
             0 => "the whole project".to_owned(),
             1 => format!("changes {scope}: 1 file"),
             _ => format!("changes {scope}: {count} files"),

@@ -75,6 +75,31 @@ impl BuildSeed {
         Ok(has_changed)
     }
 
+    /// Takes the project's own applications again where the seed has compiled them later. No VM may be using the build.
+    pub(crate) fn refresh(&self) -> Result<()> {
+        let Some(seed) = &self.seed else {
+            return Ok(());
+        };
+        let compiled_at = |build: &Path, name: &str| {
+            let manifest = build.join("lib").join(name).join(".mix/compile.elixir");
+            manifest
+                .symlink_metadata()
+                .and_then(|file| file.modified())
+                .ok()
+        };
+        let dependencies = Vec::from_iter(self.dependencies.iter().flat_map(|place| names(place)));
+        let mut own = names(&self.build.join("lib"));
+        own.retain(|name| !dependencies.contains(name) && compiled_at(seed, name).is_some());
+        // all or none: an application may hold what another one computed
+        if own
+            .iter()
+            .any(|name| compiled_at(seed, name) > compiled_at(&self.build, name))
+        {
+            self.exchange(&own, &own)?;
+        }
+        Ok(())
+    }
+
     fn observe(&self) -> BTreeMap<String, Observed> {
         let locked = self.lock.lines().filter_map(|line| {
             let (name, _) = line

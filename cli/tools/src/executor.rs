@@ -119,7 +119,8 @@ pub struct Executor {
     formatted: Arc<Mutex<HashMap<String, bool>>>,
     cancellation: Cancellation,
     progress: Arc<dyn Fn(&str) + Send + Sync>,
-
+    /// Gets what the present request to Mix prints.
+    echo: Option<crate::Echo>,
     memory: Arc<Mutex<TurnMemory>>,
     read_files: Arc<Mutex<ReadFiles>>,
     /// Without them, a session's work has no base.
@@ -176,6 +177,7 @@ impl Executor {
             offer: Arc::new(|_| None),
             analysis: None,
             tunnel: None,
+            echo: None,
             background: BackgroundCommands::default(),
             memory: Arc::default(),
             read_files: Arc::default(),

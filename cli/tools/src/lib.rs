@@ -33,9 +33,11 @@ mod path;
 mod policy;
 pub mod sandbox;
 mod search;
+mod test_options;
 mod test_report;
 mod text_stream;
 mod toolchain;
+mod tree_watch;
 mod unmerged_commits;
 mod walk;
 
@@ -62,6 +64,8 @@ pub use git_directory::main_checkout;
 pub use path::{PATH_BYTES_MAX, WorkspacePath};
 pub use policy::{Attendance, OutsideDirectory, Policy, SharedRepository};
 pub use sandbox::CommandLimits;
+pub use test_options::{Echo, TestOptions};
+pub use tree_watch::TreeWatch;
 pub use unmerged_commits::UnmergedCommits;
 
 /// The directory of the test maps, in the state directory.

@@ -30,6 +30,8 @@ pub struct SuiteRun {
     pub timed_out: bool,
     pub output: String,
     pub tally: Tally,
+    /// Recording has slowed a loop of an async test.
+    pub was_slowed: bool,
 }
 
 /// A run to be judged. Paths are relative to its Mix project.
@@ -65,7 +67,7 @@ pub struct Rerun {
     /// A tree of the base; `None` for the present one.
     pub tree: Option<usize>,
     pub files: Vec<String>,
-    /// One file after the other.
+    /// Their modules start in this order.
     pub in_order: bool,
 }
 
@@ -104,6 +106,20 @@ pub fn next(inquiry: &Inquiry<'_>, done: &Reruns) -> Decided<Blame> {
     inquiry.of_start(done)
 }
 
+/// The ruling without any further run, for a person who watches. `old` are failures that the base was seen to have.
+pub fn at_once(run: &SuiteRun, old: &[TalliedTest]) -> Blame {
+    let failures = run.tally.failures();
+    let new = unmatched(old, &failures, TalliedTest::fails_like);
+    let has_broken_off = failures.is_empty() && !run.timed_out && run.status != VmStatus::Ok;
+    let mut blame = Blame {
+        counts: !new.is_empty() || has_broken_off,
+        ..Blame::default()
+    };
+    blame.tests.must_pass = labels(&new);
+    blame.tests.failing_before = labels(failures.iter().filter(|test| !new.contains(test)));
+    blame
+}
+
 impl Inquiry<'_> {
     fn of_failures(&self, failures: &[TalliedTest], done: &Reruns) -> Decided<Blame> {
         let has_met = |obstacle: &Blocked, test: &TalliedTest| {
@@ -120,13 +136,14 @@ impl Inquiry<'_> {
                 self.trees == 0 || obstacle.is_certain && has_met(obstacle, test)
             })
         };
-        let (required, open): (Vec<_>, Vec<_>) = failures
+        let (mut required, open): (Vec<_>, Vec<_>) = failures
             .iter()
             .filter(|test| !is_explained(test))
             .cloned()
             .partition(|test| {
                 obstacle.is_none() && self.must_pass(test.file.as_deref().unwrap_or_default())
             });
+        self.drop_slowed(&mut required, done)?;
         if required.is_empty() {
             self.check_time(failures)?;
         }
@@ -170,6 +187,20 @@ impl Inquiry<'_> {
             blame.tests.new_and_failing = labels(added);
         }
         Ok(blame)
+    }
+
+    /// Recording must not fail a test, as by a time-out. Other failures run again without it anyway.
+    fn drop_slowed(&self, required: &mut Vec<TalliedTest>, done: &Reruns) -> Decided<()> {
+        let may_be_slowed = self.run.was_slowed
+            && !required.is_empty()
+            && required.iter().all(|test| test.is_async);
+        if may_be_slowed
+            && !self.is_warm
+            && self.pass_again(required, self.leading_to(required), false, done)?
+        {
+            required.clear();
+        }
+        Ok(())
     }
 
     fn must_pass(&self, file: &str) -> bool {
@@ -289,12 +320,12 @@ impl Inquiry<'_> {
         }))
     }
 
-    /// The files in the order in which they ran, up to the last of these failures.
+    /// The files in the order in which they ran, up to the last of these failures, and all that ran beside them.
     fn leading_to(&self, failures: &[TalliedTest]) -> Vec<String> {
         let ran = &self.run.tally.0;
         let end = ran
             .iter()
-            .rposition(|test| failures.contains(test))
+            .rposition(|test| test.is_async || failures.contains(test))
             .map_or(0, |at| at + 1);
         let mut unseen = BTreeSet::from_iter(self.files);
         let files = ran[..end].iter().filter_map(|test| test.file.clone());

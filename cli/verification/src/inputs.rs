@@ -32,6 +32,31 @@ pub enum Input {
     Directory(String),
     /// All files that are neither compiled nor tests: what a program that a test starts may read.
     OtherFiles,
+    /// All of a module but the code of its functions.
+    Declarations(String),
+    /// Never changes: says against which base a record was made.
+    Base(u64),
+    /// A test that fails in the base, too. Changes with the base.
+    OldFailure(String),
+}
+
+impl std::fmt::Display for Input {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Environment => out.write_str("the set-up"),
+            Self::Function(module, name, arity) => write!(out, "{module}.{name}/{arity}"),
+            Self::Exports(name)
+            | Self::Docs(name)
+            | Self::Module(name)
+            | Self::Exists(name)
+            | Self::Declarations(name)
+            | Self::File(name) => out.write_str(name),
+            Self::Modules => out.write_str("the list of modules"),
+            Self::Directory(path) => write!(out, "the list of files in ./{path}"),
+            Self::OtherFiles => out.write_str("a file that a program or a NIF may read"),
+            Self::Base(_) | Self::OldFailure(_) => out.write_str("the base"),
+        }
+    }
 }
 
 impl Input {
@@ -41,9 +66,12 @@ impl Input {
             | Self::Exports(module)
             | Self::Docs(module)
             | Self::Module(module)
+            | Self::Declarations(module)
             | Self::Exists(module) => Some(module),
             Self::Environment
             | Self::OtherFiles
+            | Self::Base(_)
+            | Self::OldFailure(_)
             | Self::Modules
             | Self::File(_)
             | Self::Directory(_) => None,
@@ -58,6 +86,8 @@ pub struct Inputs {
     pub(crate) files: FileHashes,
     pub(crate) environment: u64,
     pub(crate) other_files: u64,
+    /// Names the trees that failures are compared with.
+    pub base: u64,
 }
 
 impl Inputs {
@@ -85,6 +115,7 @@ impl Inputs {
                 .map(|it| (it.name.clone(), Arc::clone(it)))
                 .collect(),
             files,
+            base: 0,
         }
     }
 
@@ -96,6 +127,12 @@ impl Inputs {
         match input {
             Input::Environment => self.environment,
             Input::OtherFiles => self.other_files,
+            Input::Base(_) => 0,
+            Input::OldFailure(_) => self.base,
+            Input::Declarations(module) => of_module(module, |module| {
+                let code = module.functions.iter().map(|function| function.hash);
+                code.fold(module.hash, u64::wrapping_sub)
+            }),
             Input::Function(module, name, arity) => {
                 self.function(module, name, *arity).map_or(0, |it| it.hash)
             }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use crate::is_checked;
+use crate::{is_checked, is_elixir};
 
 /// Paths are relative to the workspace.
 #[derive(Debug, Default)]
@@ -12,6 +12,8 @@ pub struct Layout {
     /// The project, its umbrella's applications and its dependencies by path.
     pub applications: Vec<String>,
     pub tests: BTreeSet<String>,
+    /// Modules that were compiled beside Mix's build, as atoms.
+    pub edited: Vec<String>,
     /// The versions of Elixir and OTP, and hashes of the configuration.
     pub(crate) settings: String,
     directories: Vec<String>,
@@ -36,6 +38,7 @@ impl Layout {
                 "records" => layout.can_record = value == "true",
                 "setting" => layout.settings += value,
                 "application" => layout.applications.push(value.to_owned()),
+                "edited" => layout.edited.push(value.to_owned()),
                 "directory" => layout.directories.extend(path()),
                 "compiled" => layout.compiled.extend(path()),
                 "test" => layout.tests.extend(path()),
@@ -49,16 +52,32 @@ impl Layout {
         self.compiled.contains(path) || self.tests.contains(path)
     }
 
-    /// True for a file that any test may depend on unseen: configuration, migrations, fixtures, the test helper.
-    pub(crate) fn is_environment(&self, path: &str) -> bool {
+    /// True for a file that acts before a recording begins, or only once: on the build, or on the database.
+    pub fn is_environment(&self, path: &str) -> bool {
+        self.uncompiled(path).is_some_and(|inner| {
+            let is_schema = inner.contains("migrations/") || inner.ends_with(".sql");
+            ["mix.exs", "mix.lock", "Makefile"].contains(&inner)
+                || ["src/", "c_src/", "native/"]
+                    .iter()
+                    .any(|folder| inner.starts_with(folder))
+                || inner.starts_with("priv/") && is_schema
+        })
+    }
+
+    /// True for a file that is there to be read by the project's code.
+    pub fn is_data(&self, path: &str) -> bool {
+        self.uncompiled(path)
+            .is_some_and(|inner| is_checked(inner) && !is_elixir(inner))
+    }
+
+    /// The path in its Mix project; `None` for code, and for hidden files such as an editor's.
+    fn uncompiled<'p>(&self, path: &'p str) -> Option<&'p str> {
         let within = self
             .directories
             .iter()
-            .filter_map(|it| Path::new(path).strip_prefix(it).ok()?.to_str());
-        within.min_by_key(|it| it.len()).is_some_and(|inner| {
-            let is_tracked = self.compiled.contains(path) && !inner.starts_with("priv/")
-                || self.tests.contains(path);
-            is_checked(inner) && !is_tracked && !inner.starts_with('.')
-        })
+            .filter_map(|project| Path::new(path).strip_prefix(project).ok()?.to_str());
+        let inner = within.min_by_key(|inner| inner.len())?;
+        let is_hidden = inner.split('/').any(|name| name.starts_with('.'));
+        (!is_hidden && !self.is_code(path)).then_some(inner)
     }
 }

@@ -23,8 +23,18 @@ pub const SCRIPT: &str = concat!(
     include_str!("project_vm/layout.exs"),
     include_str!("project_vm/setting_files.exs"),
     include_str!("project_vm/library_calls.exs"),
+    include_str!("project_vm/call_counters.exs"),
+    include_str!("project_vm/compile_time.exs"),
+    include_str!("project_vm/coverage.exs"),
+    include_str!("project_vm/edited_files.exs"),
+    include_str!("project_vm/hooks.exs"),
+    include_str!("project_vm/interface.exs"),
+    include_str!("project_vm/kept_tests.exs"),
+    include_str!("project_vm/lookups.exs"),
+    include_str!("project_vm/process_owners.exs"),
     include_str!("project_vm/recorder.exs"),
-    include_str!("project_vm/test_batches.exs"),
+    include_str!("project_vm/suite.exs"),
+    include_str!("project_vm/suite_files.exs"),
     include_str!("project_vm/server.exs"),
     include_str!("project_vm/stale_sources.exs"),
     include_str!("project_vm/test_database.exs"),
@@ -36,11 +46,8 @@ pub const SCRIPT: &str = concat!(
 pub const INSTALLED_DOCS: &str = include_str!("project_vm/installed_docs.exs");
 /// Drops the test databases of a worker.
 pub const DROP_DATABASES: &str = include_str!("project_vm/drop_databases.exs");
-/// Begins the lines in which [`Verb::Batches`] says how far it is.
+/// Begins the lines in which [`Verb::Suite`] says how far it is.
 pub const PROGRESS: &str = "test file ";
-
-/// Begins a last field of [`Verb::Test`] and [`Verb::Batches`]: the seed, unless the project sets its own.
-pub const SEED_FIELD: &str = "\0seed ";
 
 /// For `sh -c`: requests come on descriptor 3, and project code reads an empty standard input.
 pub const REDIRECTION: &str = r#"exec "$@" 3<&0 < /dev/null 2>&1"#;
@@ -55,8 +62,8 @@ pub enum Verb {
     Compile,
     Layout,
     Test,
-    /// Test files in a given order, with a record of what each one runs.
-    Batches,
+    /// See [`crate::suite_request::SuiteRequest`].
+    Suite,
     Migrations,
     /// The columns that Ecto schemas select.
     Schemas,
@@ -72,7 +79,7 @@ impl Verb {
             Self::Format => "format",
             Self::Compile => "compile",
             Self::Layout => "layout",
-            Self::Batches => "batches",
+            Self::Suite => "suite",
             Self::Test => "test",
             Self::Migrations => "migrations",
             Self::Schemas => "schemas",
@@ -102,6 +109,8 @@ impl Verb {
 pub enum VmStatus {
     Ok,
     TestsFailed,
+    /// An edited file does not compile, and Mix was not called.
+    SourceError,
     /// The dependencies could not be loaded or compiled.
     Dependencies,
     /// A dependency by path has changed since the VM compiled it.
@@ -116,6 +125,7 @@ impl VmStatus {
         match word {
             Some("ok") => Self::Ok,
             Some("tests_failed") => Self::TestsFailed,
+            Some("source_error") => Self::SourceError,
             Some("dependencies") => Self::Dependencies,
             Some("outdated") => Self::Outdated,
             Some(_) => Self::Failed,
@@ -125,6 +135,6 @@ impl VmStatus {
 
     /// Says whether the VM takes another request.
     pub const fn goes_on(self) -> bool {
-        matches!(self, Self::Ok | Self::TestsFailed)
+        matches!(self, Self::Ok | Self::TestsFailed | Self::SourceError)
     }
 }

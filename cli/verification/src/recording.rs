@@ -1,7 +1,7 @@
 //! From what a VM saw while a test file ran (`project_vm/recorder.exs`) to the inputs of that file.
 
 use std::{
-    collections::{BTreeSet, HashMap, HashSet},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     path::Path,
 };
 
@@ -34,48 +34,155 @@ const STATEFUL: [&str; 4] = [
     "handle_continue",
 ];
 
-/// One run of test files, read in the order in which they ran.
+/// More data files that no test was seen to read are one input.
+const UNREAD_FILES_MAX: usize = 500;
+
+/// One run of test files, read stage by stage. Paths are relative to the workspace.
 pub struct Recording<'r> {
     now: &'r Inputs,
     /// Where the VM sees the workspace.
     root: &'r Path,
-    /// Inputs of all later files: what ran at startup, and data files, whose content may have been kept.
-    pub(crate) shared: BTreeSet<Input>,
+    /// Inputs of all files: what ran before and after the tests.
+    pub common: BTreeSet<Input>,
+    /// What each file used while it was compiled.
+    pub compiled: BTreeMap<String, BTreeSet<Input>>,
+    pub files: BTreeMap<String, RecordedFile>,
+    /// A NIF was loaded, whose reads are not seen.
+    has_native_code: bool,
+    /// The data files that were read so far.
+    data: BTreeSet<Input>,
     /// What earlier files ran.
     earlier: HashSet<Input>,
     /// For each module that keeps values: all that the files used which left one there.
     kept: HashMap<String, BTreeSet<Input>>,
 }
 
+#[derive(Default)]
+pub struct RecordedFile {
+    pub own: BTreeSet<Input>,
+    /// Read before its end, and perhaps kept for it.
+    pub(crate) data: BTreeSet<Input>,
+    /// The test files whose modules it called.
+    called: BTreeSet<String>,
+}
+
+/// Compiling a test file, or running its modules.
+struct Part {
+    stage: String,
+    is_compile: bool,
+    /// `None` for what all files depend on.
+    path: Option<String>,
+    lines: String,
+}
+
 impl<'r> Recording<'r> {
-    pub fn new(now: &'r Inputs, root: &'r Path) -> Self {
-        Self {
+    /// `result` gives a file that the VM wrote. `None` when one is missing.
+    pub fn read(
+        now: &'r Inputs,
+        root: &'r Path,
+        result: impl Fn(&str) -> Option<String>,
+    ) -> Option<Self> {
+        let mut run = Self {
             now,
             root,
-            shared: [Input::Environment].into(),
+            common: [Input::Environment].into(),
+            compiled: BTreeMap::new(),
+            files: BTreeMap::new(),
+            has_native_code: false,
+            data: BTreeSet::new(),
             earlier: HashSet::new(),
             kept: HashMap::new(),
+        };
+        let mut parts = Vec::new();
+        for (number, line) in result("parts")?.lines().enumerate() {
+            match Vec::from_iter(line.splitn(3, '\t'))[..] {
+                ["end", code, _] => run.has_native_code |= code == "native",
+                [stage, kind, path] => parts.push(Part {
+                    stage: stage.to_owned(),
+                    is_compile: kind == "load",
+                    path: run.relative(path),
+                    lines: result(&format!("used.{number}"))?,
+                }),
+                _ => return None,
+            }
+        }
+        for stage in parts.chunk_by(|one, other| one.stage == other.stage) {
+            run.add_stage(stage);
+        }
+        for file in run.files.values_mut() {
+            let of_called = file.called.iter().filter_map(|path| run.compiled.get(path));
+            file.own.extend(of_called.flatten().cloned());
+        }
+        Some(run)
+    }
+
+    /// Has all files depend on those of these data files that only a NIF can have read.
+    pub fn add_unread(&mut self, is_data: impl Fn(&str) -> bool, read_before: &BTreeSet<&Input>) {
+        if !self.has_native_code {
+            return;
+        }
+        let data = self
+            .now
+            .files
+            .keys()
+            .filter(|path| is_data(path))
+            .cloned()
+            .map(Input::File);
+        let mut unread = Vec::from_iter(
+            data.filter(|file| !self.data.contains(file) && !read_before.contains(file)),
+        );
+        if unread.len() > UNREAD_FILES_MAX {
+            unread = vec![Input::OtherFiles];
+        }
+        self.common.extend(unread);
+    }
+
+    /// The parts of a stage ran at the same time, so each counts as earlier than the others.
+    fn add_stage(&mut self, parts: &[Part]) {
+        let mut seen = Vec::from_iter(parts.iter().map(|part| self.seen(&part.lines)));
+        let is_data = |input: &&Input| matches!(input, Input::File(path) if !is_elixir(path) && self.now.files.contains_key(path));
+        self.data
+            .extend(seen.iter().flatten().filter(is_data).cloned());
+        if parts.len() > 1 {
+            self.earlier.extend(seen.iter().flatten().cloned());
+            for (part, used) in parts.iter().zip(&mut seen) {
+                self.add_kept(&part.lines, used);
+            }
+        }
+        for (part, mut used) in parts.iter().zip(seen) {
+            let Some(path) = &part.path else {
+                self.common.extend(used);
+                continue;
+            };
+            self.add_kept(&part.lines, &mut used);
+            self.earlier.extend(used.iter().cloned());
+            used.insert(Input::File(path.clone()));
+            if part.is_compile {
+                self.compiled
+                    .entry(path.clone())
+                    .or_default()
+                    .extend(used.iter().cloned());
+            }
+            let called = Vec::from_iter(
+                part.lines
+                    .lines()
+                    .filter_map(|line| self.relative(line.strip_prefix("defined\t")?)),
+            );
+            let file = self.files.entry(path.clone()).or_default();
+            file.own.extend(used);
+            file.called.extend(called);
+            file.data.clone_from(&self.data);
         }
     }
 
-    /// Takes in the start of the applications and `test_helper.exs`.
-    pub fn startup(&mut self, lines: &str) {
-        let seen = self.seen(lines);
-        self.shared.extend(seen);
-    }
-
-    /// Gives the inputs of the next test file.
-    pub fn file(&mut self, path: &str, lines: &str) -> BTreeSet<Input> {
-        let mut own = self.seen(lines);
-        self.add_kept(lines, &mut own);
-        self.earlier.extend(own.iter().cloned());
-        self.shared.extend(
-            own.iter()
-                .filter(|it| matches!(it, Input::File(path) if !is_elixir(path) && self.now.files.contains_key(path)))
-                .cloned(),
-        );
-        own.insert(Input::File(path.to_owned()));
-        own
+    fn relative(&self, path: &str) -> Option<String> {
+        Some(
+            Path::new(path)
+                .strip_prefix(self.root)
+                .ok()?
+                .to_str()?
+                .to_owned(),
+        )
     }
 
     fn seen(&self, lines: &str) -> BTreeSet<Input> {
@@ -88,7 +195,7 @@ impl<'r> Recording<'r> {
                 "module" => seen.extend([Input::Module(module_name(value))]),
                 "exists" => seen.extend([Input::Exists(module_name(value))]),
                 "modules" => seen.extend([Input::Modules]),
-                "file" => self.add_path(value, Input::File, &mut seen),
+                "file" | "defined" => self.add_path(value, Input::File, &mut seen),
                 "directory" => self.add_path(value, Input::Directory, &mut seen),
                 "unseen" => seen.extend([Input::OtherFiles]),
                 _ => {}
@@ -141,6 +248,7 @@ impl<'r> Recording<'r> {
                     seen.insert(Input::Exports(module.clone()));
                     seen.extend(self.now.function(&module, "__struct__", 0).map(input));
                 }
+                Some(("behaviour_info", 1)) => seen.extend([Input::Declarations(module.clone())]),
                 named => {
                     let function =
                         named.and_then(|(name, arity)| self.now.function(&module, name, arity));

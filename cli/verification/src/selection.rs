@@ -1,6 +1,6 @@
-//! The order of the test files that have to run, and which of them can wait for the last verdict of a turn.
+//! Which of the test files that have to run can wait for the last verdict of a turn.
 //!
-//! Names and texts decide only the order. Whether a file has to run, the test map decides.
+//! Names and texts decide only that. Whether a file has to run, the test map decides.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -10,6 +10,7 @@ use aiex_syntax::chunk::{ChunkKind, FunctionKind};
 use crate::{
     FileChange,
     inputs::{Input, Inputs},
+    layout::Layout,
     mentions, mirrored_test, module_names,
     test_map::Outdated,
 };
@@ -20,6 +21,8 @@ const EDIT_BUDGET_MS: u64 = 20_000;
 const UNKNOWN_MS: u64 = 1_000;
 /// So few files are not worth another verdict.
 const UNDEFERRED_MAX: usize = 10;
+
+const OTHER_SET_UP: &str = "the test map was recorded with other configuration, migrations, dependencies, protocol implementations, grants, options or another Elixir";
 
 /// How likely a file is to fail, the likeliest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,12 +40,12 @@ enum Suspicion {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct TestSelection {
     pub files: Vec<String>,
-    /// So many of the first files run even if one of them fails.
-    pub due: usize,
-    /// Changed themselves, named after a changed file, or naming a changed module.
-    pub nearest: BTreeSet<String>,
     /// Files left for the last verdict.
     pub deferred: usize,
+    /// Why no file is left out.
+    pub why_all: Option<String>,
+    /// Of files that need not run again.
+    pub old_failures: Vec<String>,
 }
 
 /// `due` files come first and never wait.
@@ -53,6 +56,12 @@ pub fn select(
     may_defer: bool,
     text_of: impl Fn(&str) -> String,
 ) -> TestSelection {
+    if !may_defer {
+        return TestSelection {
+            files: outdated.keys().map(ToString::to_string).collect(),
+            ..TestSelection::default()
+        };
+    }
     let texts = changes
         .iter()
         .flat_map(|it| [&it.before, &it.after])
@@ -78,9 +87,6 @@ pub fn select(
             _ if why.changed.is_empty() => Suspicion::Unknown,
             _ => Suspicion::RanOtherChanges,
         };
-        if names || changed.contains(path) || mirrored.contains(path) {
-            selection.nearest.insert(path.to_owned());
-        }
         ranked.push((suspicion, why.duration_ms.unwrap_or(UNKNOWN_MS), path));
     }
     ranked.sort_unstable();
@@ -101,14 +107,37 @@ pub fn select(
             | Suspicion::Names
             | Suspicion::RanOtherChanges => fits || selection.files.is_empty(),
         };
-        selection.due += usize::from(suspicion == Suspicion::Due);
-        if runs || !may_defer {
+        if runs {
             selection.files.push(path.to_owned());
         } else {
             selection.deferred += 1;
         }
     }
     selection
+}
+
+/// Why all test files are `outdated`; `changed` are the paths of the change.
+pub fn why_all<'p>(
+    outdated: &BTreeMap<&str, Outdated<'_>>,
+    layout: &Layout,
+    mut changed: impl Iterator<Item = &'p String>,
+) -> String {
+    if !layout.can_record {
+        return "this Elixir or OTP cannot record what tests use; that needs OTP 27 or later"
+            .to_owned();
+    }
+    let is_set_up = |path: &&String| layout.is_environment(path) || path.contains("config/");
+    match outdated.values().find_map(|why| why.shared) {
+        Some(Input::Environment) => changed.find(is_set_up).map_or_else(
+            || OTHER_SET_UP.to_owned(),
+            |path| format!("the set-up has changed, for example {path}"),
+        ),
+        Some(input) => format!("{input} has changed, and all tests depend on it"),
+        None if outdated.values().all(|why| why.duration_ms.is_none()) => {
+            "none has a record in the test map yet".to_owned()
+        }
+        None => "none has passed with the present code in a fresh VM".to_owned(),
+    }
 }
 
 /// The changed functions of a compiled project, each with whether it is among the `used` inputs.
@@ -164,6 +193,7 @@ mod tests {
         let rate = Input::Function("Tax".into(), "rate".into(), 1);
         let ran = |ms| Outdated {
             changed: vec![&rate],
+            shared: None,
             duration_ms: Some(ms),
         };
         let unknown = Vec::from_iter((0..11).map(|it| it.to_string()));
@@ -182,10 +212,7 @@ mod tests {
         let [edit, last] = [true, false]
             .map(|it| select(&outdated, &changes, &["red"].into(), it, |_| String::new()));
         assert_eq!(edit.files, ["red", "test/tax_test.exs", "short"]);
-        assert_eq!((edit.due, edit.deferred), (1, 12));
-        assert_eq!(
-            (last.files.len(), &*last.files[3], last.deferred),
-            (15, "long", 0)
-        );
+        assert_eq!(edit.deferred, 12);
+        assert_eq!((last.files.len(), last.deferred), (15, 0));
     }
 }

@@ -16,6 +16,8 @@ pub struct TalliedTest {
     pub file: Option<String>,
     line: u32,
     pub time_us: u64,
+    #[serde(rename = "async")]
+    pub(crate) is_async: bool,
     /// Of the run, which the project may have set itself.
     pub seed: Option<i64>,
 }

@@ -14,7 +14,9 @@ use crate::{
 /// Changes with the format, and with any rule for what an input is. A map of another format is recorded anew.
 const FORMAT: &[u8] = b"aiex test map 1\n";
 /// Records of one file, for other branches and for undone edits.
-const RECORDS_MAX: usize = 6;
+const RECORDS_MAX: usize = 8;
+/// Of one base, so that many edits do not push out the record of the commit that they began at.
+const RECORDS_OF_A_BASE_MAX: usize = 4;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct TestMap {
@@ -32,7 +34,7 @@ struct TestRecord {
     is_warm: bool,
 }
 
-/// A test file that has just passed.
+/// A test file that has just passed, or failed only as in the base.
 pub struct PassedFile {
     path: String,
     own: BTreeSet<Input>,
@@ -45,6 +47,8 @@ pub struct PassedFile {
 pub struct Outdated<'m> {
     /// What it used itself, and has changed since.
     pub changed: Vec<&'m Input>,
+    /// The first change among what it shares with other files.
+    pub shared: Option<&'m Input>,
     /// `None` without a record.
     pub duration_ms: Option<u64>,
 }
@@ -53,21 +57,31 @@ impl PassedFile {
     /// `None` when an input is another one `afterwards`: it is not known which of the two the tests saw.
     pub fn new(
         path: &str,
-        own: BTreeSet<Input>,
         run: &Recording<'_>,
         duration_ms: u64,
         [now, afterwards]: [&Inputs; 2],
     ) -> Option<Self> {
+        let file = run.files.get(path)?;
+        let own = file.own.clone();
+        let mut shared = &run.common | &file.data;
+        shared.insert(Input::Base(now.base));
         let is_steady = own
             .iter()
-            .chain(&run.shared)
+            .chain(&shared)
             .all(|it| it.module().is_some() || now.hash(it) == afterwards.hash(it));
         (is_steady && now.files.contains_key(path)).then(|| Self {
             path: path.to_owned(),
-            shared: &run.shared - &own,
+            shared: &shared - &own,
             own,
             duration_ms,
         })
+    }
+
+    /// The record then holds only against the same base.
+    #[must_use]
+    pub fn with_old_failures(mut self, labels: Vec<String>) -> Self {
+        self.own.extend(labels.into_iter().map(Input::OldFailure));
+        self
     }
 }
 
@@ -120,6 +134,11 @@ impl TestMap {
                 .filter(|it| !is_same[*it])
                 .map(|it| &self.inputs[it].0)
                 .collect(),
+            shared: record
+                .shared
+                .iter()
+                .find(|at| !is_same[**at as usize])
+                .map(|at| &self.inputs[*at as usize].0),
             duration_ms: Some(record.duration_ms),
         };
         tests
@@ -135,7 +154,7 @@ impl TestMap {
                         records
                             .iter()
                             .map(why)
-                            .min_by_key(|it| it.changed.len())
+                            .min_by_key(|it| (it.shared.is_some(), it.changed.len()))
                             .unwrap_or_default(),
                     )
                 })
@@ -182,10 +201,45 @@ impl TestMap {
                     is_warm,
                 },
             );
+            let base = positions.get(&Input::Base(now.base));
+            let is_of_base =
+                |at: &usize| base.is_some_and(|base| records[*at].shared.contains(base));
+            let of_base = Vec::from_iter((0..records.len()).filter(is_of_base));
+            // the oldest of them stays: it may be that of the base itself
+            if of_base.len() > RECORDS_OF_A_BASE_MAX {
+                records.remove(of_base[of_base.len() - 2]);
+            }
             records.truncate(RECORDS_MAX);
         }
         self.records.retain(|path, _| now.files.contains_key(path));
         self.drop_unused();
+    }
+
+    /// The data files that test files have read themselves, at any time.
+    pub fn read_files(&self) -> BTreeSet<&Input> {
+        let own = self
+            .records
+            .values()
+            .flatten()
+            .flat_map(|record| &record.own);
+        own.map(|at| &self.inputs[*at as usize].0)
+            .filter(|input| matches!(input, Input::File(_)))
+            .collect()
+    }
+
+    /// By test file, the tests that are known to fail now as in the base.
+    pub fn old_failures(&self, now: &Inputs) -> BTreeMap<&str, Vec<String>> {
+        let is_same = self.compared(now);
+        let mut found = BTreeMap::<_, Vec<_>>::new();
+        for (path, records) in &self.records {
+            let holding = records.iter().find(|record| record.holds(&is_same));
+            for at in holding.into_iter().flat_map(TestRecord::inputs) {
+                if let Input::OldFailure(label) = &self.inputs[at].0 {
+                    found.entry(path.as_str()).or_default().push(label.clone());
+                }
+            }
+        }
+        found
     }
 
     /// The inputs of all records that still hold.
@@ -293,9 +347,15 @@ mod tests {
 
     fn pass(map: &mut TestMap, [data, afterwards]: [u64; 2], is_warm: bool) {
         let now = project(data);
-        let mut run = Recording::new(&now, "/shop".as_ref());
-        let own = run.file(TEST, "file\t/shop/rates.csv");
-        let passed = PassedFile::new(TEST, own, &run, 5, [&now, &project(afterwards)]);
+        let result = |name: &str| {
+            Some(if name == "parts" {
+                format!("0\trun\t/shop/{TEST}")
+            } else {
+                "file\t/shop/rates.csv".to_owned()
+            })
+        };
+        let run = Recording::read(&now, "/shop".as_ref(), result).unwrap();
+        let passed = PassedFile::new(TEST, &run, 5, [&now, &project(afterwards)]);
         map.update(&[TEST.to_owned()], Vec::from_iter(passed), &now, is_warm);
     }
 
@@ -317,6 +377,16 @@ mod tests {
         assert!(runs(&map, 19, false));
         map.update(&[TEST.to_owned()], Vec::new(), &project(2), false);
         assert_eq!([1, 2].map(|it| runs(&map, it, true)), [false, true]);
+    }
+
+    #[test]
+    fn many_edits_keep_the_record_that_they_began_at() {
+        let mut map = TestMap::default();
+        (1..20).for_each(|data| pass(&mut map, [data, data], false));
+        assert_eq!(
+            [1, 2, 19].map(|data| runs(&map, data, false)),
+            [false, true, false]
+        );
     }
 
     #[test]

@@ -34,7 +34,7 @@ const METHODS: &[Method] = &[
         how: Some("how"),
         operands: &["arguments"],
     },
-    method("verify_changes", &["verify", "changes"], &[]),
+    method("verify_changes", &["verify", "changes"], &["arguments"]),
     method("undo", &["undo"], &[]),
     method("list_models", &["list", "models"], &[]),
     method("list_sessions", &["list", "sessions"], &[]),

@@ -95,7 +95,8 @@ impl ResidentProcess {
         Ok(resident)
     }
 
-    /// Sends a request and waits for its status; `None` when the command had ended before.
+    /// Sends a request and waits for its status; `None` when the command had ended before. `echo` gets all
+    /// that it prints, as it comes.
     ///
     /// # Errors
     /// [`Error::Cancelled`], or when its streams fail. It has ended then.
@@ -105,12 +106,13 @@ impl ResidentProcess {
         limit: Duration,
         cancelled: &Cancellation,
         progress: &dyn Fn(&str),
+        echo: &dyn Fn(&str),
     ) -> Result<Option<ResidentReply>> {
         let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(mut conversation) = running.take() else {
             return Ok(None);
         };
-        let reply = conversation.ask(request, limit, cancelled, progress);
+        let reply = conversation.ask(request, limit, cancelled, progress, echo);
         cancelled.check()?;
         let reply = reply.map_err(|error| Error::io("talking to the project's VM", error))?;
         *running = reply.status.is_some().then_some(conversation);
@@ -163,6 +165,7 @@ impl Conversation {
         limit: Duration,
         cancelled: &Cancellation,
         progress: &dyn Fn(&str),
+        echo: &dyn Fn(&str),
     ) -> io::Result<ResidentReply> {
         let stopwatch = Stopwatch::start();
         let mut said = OutputBuffer::new(WINDOW_BYTES);
@@ -176,7 +179,7 @@ impl Conversation {
             self.wait(!request.is_empty(), cancelled)?;
             match self.output.read(&mut chunk) {
                 Ok(0) => break,
-                Ok(length) => status = self.take_in(&chunk[..length], &mut said),
+                Ok(length) => status = self.take_in(&chunk[..length], &mut said, echo),
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 Err(error) => return Err(error),
             }
@@ -223,16 +226,26 @@ impl Conversation {
     }
 
     /// Gives the status once it has come.
-    fn take_in(&mut self, bytes: &[u8], said: &mut OutputBuffer) -> Option<String> {
+    fn take_in(
+        &mut self,
+        bytes: &[u8],
+        said: &mut OutputBuffer,
+        echo: &dyn Fn(&str),
+    ) -> Option<String> {
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.partial.extend_from_slice(piece);
-            if !piece.ends_with(b"\n") && self.partial.len() < CHUNK_BYTES {
+            // those of ExUnit, which are shown before their line ends
+            let are_dots = self.partial.iter().all(|byte| *byte == b'.');
+            if !piece.ends_with(b"\n") && !are_dots && self.partial.len() < CHUNK_BYTES {
                 break;
             }
             let line = std::mem::take(&mut self.partial);
             let word = line.strip_prefix(self.mark.as_bytes());
             match word.map(<[u8]>::trim_ascii) {
-                None => said.push(&line),
+                None => {
+                    echo(&without_controls(&String::from_utf8_lossy(&line)));
+                    said.push(&line);
+                }
                 Some(b"begin") => *said = OutputBuffer::new(WINDOW_BYTES),
                 Some(status) => return Some(String::from_utf8_lossy(status).into_owned()),
             }

@@ -2,7 +2,7 @@
 
 use crate::project::{Project, steps};
 use aiex_contract::StepStatus;
-use aiex_tools::{BaseTree, FileChange, Policy, Requested, Verdict, VerdictPurpose};
+use aiex_tools::{BaseTree, FileChange, Policy, Requested, TestOptions, Verdict, VerdictPurpose};
 use serde_json::json;
 
 const SHOP: &str = r#"defmodule Shop do
@@ -76,11 +76,11 @@ const TESTS: [(&str, &str); 17] = [
     ("nothing", ":ok"),
 ];
 
-fn put_test(project: &Project, name: &str, body: &str) {
+pub fn put_test(project: &Project, name: &str, body: &str) {
     project.put(&format!("test/{name}_test.exs"), &format!("defmodule T{name}Test do\nuse ExUnit.Case\ntest \"a\" do\nFile.write!(\"runs\", \"{name} \", [:append])\n{body}\nend\nend\n"));
 }
 
-fn shop(tests_ms_max: Option<u64>, tests: &[(&str, &str)]) -> Project {
+pub fn shop(tests_ms_max: Option<u64>, tests: &[(&str, &str)]) -> Project {
     let project = Project::bare_with(|_| Policy {
         tests_ms_max,
         ..Policy::default()
@@ -104,7 +104,17 @@ fn shop(tests_ms_max: Option<u64>, tests: &[(&str, &str)]) -> Project {
 }
 
 /// Gives the verdict, and the files that ran, sorted.
-fn change(project: &Project, path: &str, old: &str, new: &str) -> (Verdict, String) {
+pub fn change(project: &Project, path: &str, old: &str, new: &str) -> (Verdict, String) {
+    change_with(project, TestOptions::default(), path, old, new)
+}
+
+pub fn change_with(
+    project: &Project,
+    tests: TestOptions,
+    path: &str,
+    old: &str,
+    new: &str,
+) -> (Verdict, String) {
     let before = std::fs::read_to_string(project.path(path)).ok();
     let after = before.as_deref().unwrap_or_default().replacen(old, new, 1);
     project.put(path, &after);
@@ -116,7 +126,10 @@ fn change(project: &Project, path: &str, old: &str, new: &str) -> (Verdict, Stri
     }]);
     let verdict = project
         .executor
-        .verify_changes(&Requested::new(VerdictPurpose::Request, base))
+        .verify_changes(&Requested {
+            tests,
+            ..Requested::new(VerdictPurpose::Request, base)
+        })
         .unwrap();
     let runs = project.text("runs");
     let mut ran = Vec::from_iter(runs.trim_end_matches('.').split_whitespace());
@@ -124,9 +137,32 @@ fn change(project: &Project, path: &str, old: &str, new: &str) -> (Verdict, Stri
     (verdict, ran.join(" "))
 }
 
+pub fn make_async(project: &Project, name: &str) {
+    let path = format!("test/{name}_test.exs");
+    project.put(
+        &path,
+        &project
+            .text(&path)
+            .replace("ExUnit.Case", "ExUnit.Case, async: true"),
+    );
+}
+
 #[test]
 fn a_change_runs_the_files_that_used_what_changed() {
-    let (project, lib) = (shop(None, &TESTS), "lib/shop.ex");
+    check_selection(&shop(None, &TESTS));
+}
+
+#[test]
+fn files_that_run_concurrently_are_told_apart() {
+    let project = shop(None, &TESTS);
+    for (name, _) in TESTS.iter().filter(|(name, _)| *name != "mocked") {
+        make_async(&project, name);
+    }
+    check_selection(&project);
+}
+
+fn check_selection(project: &Project) {
+    let lib = "lib/shop.ex";
     let mut all = TESTS.map(|it| it.0);
     all.sort_unstable();
     let all = &*all.join(" ");
@@ -155,8 +191,12 @@ fn a_change_runs_the_files_that_used_what_changed() {
         ),
         ("config/config.exs", "1", "2", all),
         ("data/new.csv", "", "1", "listing"),
+        ("test/fixtures/new.json", "", "1", ""),
+        ("priv/repo/seeds.exs", "", ":ok\n", ""),
+        ("config/prod.exs", "", "import Config\n", ""),
+        ("priv/repo/structure.sql", "", "1", all),
     ] {
-        let (verdict, ran) = change(&project, path, old, new);
+        let (verdict, ran) = change(project, path, old, new);
         assert!(
             steps(&verdict).ends_with("tests=passed"),
             "{new}: {verdict:?}"
@@ -165,11 +205,11 @@ fn a_change_runs_the_files_that_used_what_changed() {
     }
     assert_eq!(wrong, [""; 0]);
     assert!(
-        change(&project, "data/rates.csv", "1", "2")
+        change(project, "data/rates.csv", "1", "2")
             .1
             .contains("data")
     );
-    let tests = change(&project, lib, "unused2", "unused3").0.steps[3]
+    let tests = change(project, lib, "unused2", "unused3").0.steps[3]
         .tests
         .clone()
         .unwrap();
@@ -180,25 +220,25 @@ fn a_change_runs_the_files_that_used_what_changed() {
 }
 
 #[test]
-fn an_incomplete_run_is_not_checked_and_a_failure_ends_the_wait() {
+fn an_incomplete_run_is_not_checked_and_goes_on_next_time() {
     let project = shop(
         Some(10_000),
         &[
             ("rate", "assert Shop.rate() < 9"),
-            ("endless", "receive do: (:never -> :ok)"),
+            (
+                "endless",
+                "File.exists?(\"go\") || receive(do: (:never -> :ok))",
+            ),
         ],
     );
+    make_async(&project, "rate");
     let (verdict, _) = change(&project, "lib/shop.ex", "@rate 7", "@rate 8");
     assert_eq!(
         verdict.obstacle().map(|it| &*it.cause),
         Some("only 1 of 2 test files finished within the time limit of 10 s"),
         "{verdict:?}"
     );
-    let (verdict, ran) = change(&project, "lib/shop.ex", "@rate 8", "@rate 9");
-    assert!(
-        verdict.has_failed() && !ran.contains("endless"),
-        "{ran} {verdict:?}"
-    );
+    assert_eq!(change(&project, "go", "", "1").1, "endless");
 }
 
 #[test]
@@ -268,6 +308,7 @@ fn state_that_one_file_leaves_for_the_next_counts_if_the_change_brought_it() {
                 ("later", &reads),
             ],
         );
+        make_async(&project, "shop");
         let step = change(&project, "lib/shop.ex", "@rate 7", "@rate 8")
             .0
             .steps

@@ -9,7 +9,7 @@ fn run(words: &str) -> SuiteRun {
         let message = if how == "crash" { "** (File.Error) no".to_owned() } else { format!("code: {how}") };
         let state = if how == "ok" { "passed" } else { "failed" };
         let time_us = if how == "slow" { 26 } else { 25 };
-        json!({"event": "test", "name": "test it", "file": file, "state": state, "message": message, "time_us": time_us}).to_string()
+        json!({"event": "test", "name": "test it", "file": file, "state": state, "message": message, "time_us": time_us, "async": how == "traced"}).to_string()
     });
     let (status, output) = match words {
         "broken" => (
@@ -24,6 +24,7 @@ fn run(words: &str) -> SuiteRun {
         status,
         timed_out: words == "late",
         output,
+        was_slowed: words.contains("traced"),
         tally: Tally::read(&Vec::from_iter(lines).join("\n")),
     }
 }
@@ -135,6 +136,8 @@ fn chance_order_and_the_machine_are_not_the_change() {
             "b:ok a:red, 0=a:ok, now=a:ok, now=b:ok a:red, 0=b:ok a:ok",
             "fails newly",
         ),
+        ("all", "a:traced, now=a:ok", "holds"),
+        ("all", "a:traced, now=a:red", "fails required"),
         ("", "a:red, 0=late", "unchecked"),
         ("", "a:red, 0=a:ok, now=late", "unchecked"),
         ("", "a:slow", "unchecked"),

@@ -20,8 +20,14 @@ defmodule Aiex.Compile do
 
     found =
       case extent do
-        :what_does -> what_compiles(directory)
-        {:whole, again?} -> everything(String.split(nowhere, "\n"), again?)
+        :what_does ->
+          what_compiles(directory)
+
+        {:whole, again?} ->
+          tap(everything(String.split(nowhere, "\n"), again?), &Process.put(:warnings, &1))
+
+        {:edited, edited} ->
+          with_edited(Process.get(:warnings), edited, directory)
       end
 
     File.write!(
@@ -33,11 +39,27 @@ defmodule Aiex.Compile do
 
     strict =
       for {root, config} <- Aiex.Layout.projects(),
-          config[:elixirc_options][:warnings_as_errors],
+          config[:elixirc_options][:warnings_as_errors] ||
+            Enum.any?(List.wrap(config[:aliases][:test]), &strict_step?/1),
           do: [root, ?\n]
 
     File.write!(Path.join(directory, "strict"), strict)
     File.write!(Path.join(directory, "warnings"), Enum.uniq(found) ++ configuration())
+  end
+
+  # Callers were not checked again, so these are not all of the tree's warnings; `partial` says so.
+  defp with_edited(of_mix, edited, directory) do
+    File.write!(Path.join(directory, "partial"), "")
+    replaced = for source <- edited, file <- source.files, do: file <> "\t"
+
+    Enum.reject(of_mix, &String.starts_with?(&1, replaced)) ++
+      for source <- edited, warning <- source.warnings, do: line(warning)
+  end
+
+  # Mix runs a task once, so such a step of the alias `test` finds its work done.
+  defp strict_step?(step) do
+    words = if is_binary(step), do: OptionParser.split(step), else: []
+    List.first(words) == "compile" and "--warnings-as-errors" in words
   end
 
   # What Mix kept of calls that lead nowhere may have been mended elsewhere since, and before Elixir
@@ -45,7 +67,8 @@ defmodule Aiex.Compile do
   # `kinds` says how to know them.
   defp everything(kinds, again?) do
     leads_nowhere? = &String.contains?(&1, kinds)
-    known = warnings(compile())
+    Aiex.EditedFiles.reset()
+    known = warnings(Aiex.CompileTime.observe(:build, &compile/0))
     unload_redefined()
     others? = again? and Version.match?(System.version(), "< 1.15.0")
 

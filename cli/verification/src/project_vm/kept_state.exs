@@ -52,7 +52,7 @@ defmodule Aiex.KeptState do
 
   defp table(id) do
     with [_ | _] = info <- :ets.info(id),
-         true <- info[:size] > 0 and info[:name] not in [:ac_tab, Aiex.TestBatches],
+         true <- info[:size] > 0 and info[:name] not in [:ac_tab, Aiex.SuiteFiles],
          false <- :application.get_application(info[:owner]) in Enum.map(@runtime, &{:ok, &1}) do
       small? = info[:memory] <= @hashed_words_max and info[:protection] != :private
       [{{:ets, id}, {info[:size], info[:memory], small? && :erlang.phash2(:ets.tab2list(id))}}]

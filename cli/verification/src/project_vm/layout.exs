@@ -10,12 +10,13 @@ defmodule Aiex.Layout do
           do: Base.encode16(:erlang.md5(text))
 
     lines =
-      [records: Aiex.Recorder.available?(), directory: File.cwd!()] ++
+      [records: Aiex.Coverage.available?() and Aiex.Hooks.available?(), directory: File.cwd!()] ++
         for(
           it <- [System.version(), System.otp_release() | Enum.sort(settings)],
           do: {:setting, it}
         ) ++
         Enum.flat_map(applications(), &application/1) ++
+        for(module <- Aiex.EditedFiles.modules(), do: {:edited, module}) ++
         for({root, config} <- projects(), file <- tests(root, config), do: {:test, file})
 
     File.write!(Path.join(results, "layout"), for({kind, it} <- lines, do: "#{kind}\t#{it}\n"))
@@ -39,6 +40,14 @@ defmodule Aiex.Layout do
             is_map_key(paths, app),
             do: Mix.Dep.in_dependency(dependency, fn _ -> {File.cwd!(), Mix.Project.config()} end)
     end
+  end
+
+  def modules do
+    for {app, _root} <- applications(),
+        {:ok, names} <- [File.ls(Path.join(build(app), "ebin"))],
+        name <- names,
+        Path.extname(name) == ".beam",
+        do: String.to_atom(Path.rootname(name))
   end
 
   def build(app), do: Path.join([Mix.Project.build_path(), "lib", "#{app}"])

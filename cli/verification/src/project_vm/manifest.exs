@@ -15,11 +15,13 @@ defmodule Aiex.Manifest do
     for {path, record} <- elem(manifest, 2) |> Enum.map(&named/1) do
       fields = Tuple.to_list(record)
 
-      [_compile, _export, _runtime, _env, external | _] =
-        Enum.drop_while(fields, &(not is_list(&1)))
+      [compile, export, runtime, _env, external | _] = Enum.drop_while(fields, &(not is_list(&1)))
 
       %{
         path: path,
+        modules: List.last(fields),
+        compile_references: compile,
+        references: compile ++ export ++ runtime,
         digest: Enum.at(fields, Enum.find_index(fields, &is_list/1) - 1),
         external: for(it <- external, do: {elem(it, 0), elem(it, tuple_size(it) - 1)})
       }

@@ -1,178 +1,332 @@
-# Records what tests use. OTP's native coverage gives the functions that ran, in any process. A trace
-# session gives what code finds out without calling: that a function exists, or a file's content.
+# Records what the parts of a test run use. The run is cut into stages: the start, all that runs
+# concurrently (loading files, async modules), each other module, and the end.
+#
+# `Aiex.Coverage` and `Aiex.Lookups` say what a stage has used. In the concurrent one, that is divided
+# by process; whatever cannot be placed counts for all of its parts. Each part adds the line
+# `STAGE KIND FILE` to the result `parts`, and its record is `used.LINE`.
 defmodule Aiex.Recorder do
   @moduledoc false
-  @compile {:no_warn_undefined, [:trace, :code]}
+  @compile {:no_warn_undefined, :trace}
 
-  @traced [
-    exports: {:erlang, :function_exported, 3},
-    undefined: {:error_handler, :undefined_function, 3},
-    exists: {:code, :ensure_loaded, 1},
-    docs: {Code, :fetch_docs, 1},
-    module: {Code.Typespec, :fetch_specs, 1},
-    module: {Code.Typespec, :fetch_types, 1},
-    module: {Code.Typespec, :fetch_callbacks, 1},
-    # a mock library replaces a module, and its counters with it
-    module: {:code, :load_binary, 3},
-    module: {:code, :delete, 1},
-    modules: {:application, :get_key, 2},
-    file: {:file, :read_file, :_},
-    file: {:file, :open, 2},
-    file: {:file, :read_file_info, :_},
-    file: {:file, :copy, :_},
-    directory: {:file, :list_dir, 1},
-    program: {:erlang, :open_port, 2}
+  alias Aiex.{CallCounters, Coverage, KeptState, Lookups, ProcessOwners}
+
+  @everyone {:run, ""}
+  # The tools' own reads: Mix lists the test files, and ExUnit looks for those that once failed.
+  @muted [
+    {Mix.Tasks.Test, :extract_files, 2},
+    {Mix.Utils, :extract_files, 2},
+    {ExUnit.FailuresManifest, :write!, 2}
   ]
-  @links_max 8
-  @kinds Map.new(@traced, fn {kind, {module, name, _}} -> {{module, name}, kind} end)
+  @muted_modules Enum.map(@muted, &elem(&1, 0))
+  @look_ms 25
+  # Beyond it, processes are no longer told apart.
+  @processes_max 200_000
 
-  def available?, do: function_exported?(:code, :coverage_support, 0) and :code.coverage_support()
+  def start(request) do
+    Process.register(spawn(fn -> loop(init(request)) end), __MODULE__)
+    call(:ready)
+  end
 
-  # Only modules that are loaded afterwards have counters.
-  def enable, do: available?() and :code.set_coverage_mode(:function)
+  # All of these do nothing in a run that is not recorded.
+  def mix_runs_here, do: call(:mix)
+  def begin_suite(by_process?), do: call({:begin_suite, by_process?})
+  def begin_loading(file), do: call({:open, {:load, file}})
+  def end_loading(file), do: call({:close, {:load, file}})
+  def define(module, file), do: call({:define, module, file})
+  def begin_module(file, true = _async?), do: call({:open, {:run, file}})
+  def begin_module(file, false), do: call({:open_alone, {:run, file}})
+  def end_module(file), do: call({:close, {:run, file}})
+  def end_suite, do: call(:end_suite)
+  def flush, do: call(:flush)
+  def stop, do: call(:stop)
 
-  # The process ends when the VM's state is restored.
-  def start do
-    own =
-      for {app, _root} <- Aiex.Layout.applications(),
-          {:ok, names} <- [File.ls(Path.join(Aiex.Layout.build(app), "ebin"))],
-          name <- names,
-          Path.extname(name) == ".beam",
-          into: %{},
-          do: {String.to_atom(Path.rootname(name)), :compiled}
+  def note(event),
+    do:
+      with(
+        pid when is_pid(pid) <- Process.whereis(__MODULE__),
+        do: send(pid, {:note, self(), event})
+      )
 
-    for {module, _} <- own,
-        covered(module) == :unknown,
+  # If the recorder dies, the tests go on; `true` says that it has answered.
+  defp call(request) do
+    with pid when is_pid(pid) <- Process.whereis(__MODULE__) do
+      monitor = Process.monitor(pid)
+      send(pid, {:call, self(), monitor, request})
+
+      receive do
+        ^monitor -> Process.demonitor(monitor, [:flush])
+        {:DOWN, ^monitor, _, _, _} -> :ok
+      end
+    end
+  end
+
+  defp init(request) do
+    Process.flag(:priority, :high)
+    Process.flag(:message_queue_data, :off_heap)
+    modules = Aiex.Layout.modules()
+
+    for module <- modules,
+        Coverage.take(module) == :unknown,
         :code.soft_purge(module),
         do: :code.load_file(module)
 
-    tracer = spawn(fn -> collect(own, Map.from_keys(Aiex.SettingFiles.all(), true)) end)
-    session = :trace.session_create(__MODULE__, tracer, [])
+    session = :trace.session_create(__MODULE__, self(), [])
 
-    for {_kind, {module, _, _} = function} <- @traced,
+    for {functions, match} <- [
+          {Lookups.traced(), true},
+          {@muted, [{:_, [], [{:exception_trace}]}]}
+        ],
+        {module, _, _} = function <- functions,
         Code.ensure_loaded?(module),
-        do: :trace.function(session, function, true, [:meta])
+        do: :trace.function(session, function, match, [:meta])
 
-    {tracer, session}
+    %{
+      request: request,
+      session: session,
+      own: Map.from_keys(modules, :compiled),
+      seen: MapSet.new(Aiex.SettingFiles.all(), &{&1, self()}),
+      mix: nil,
+      muted: MapSet.new(),
+      owners: %ProcessOwners{},
+      counters: nil,
+      concurrent?: false,
+      stores: nil,
+      written: 0
+    }
   end
 
-  def stop({_tracer, session}), do: :trace.session_destroy(session)
-
-  # The lines for what was used since the last call. `defined` are the modules of a test file, with
-  # its path: later files may use them.
-  def take({tracer, session}, defined) do
-    delivered = :trace.delivered(session, :all)
-    receive do: ({:trace_delivered, :all, ^delivered} -> :ok)
-    send(tracer, {:take, self(), defined})
-    receive do: ({^tracer, lines} -> lines)
-  end
-
-  defp collect(own, seen) do
+  defp loop(state) do
     receive do
-      {:trace_ts, pid, :call, {module, name, arguments}, _time} when pid != self() ->
-        collect(own, Map.put(seen, event(@kinds[{module, name}], arguments), true))
+      {:call, from, monitor, request} ->
+        state = answer(request, from, state)
+        send(from, monitor)
+        if request != :stop, do: loop(state)
 
-      {:take, from, defined} ->
-        replaced =
-          for {{:module, module}, _} <- seen,
-              own[module] == :compiled,
-              into: %{},
-              do: {module, :replaced}
+      :look ->
+        loop(look(state))
 
-        own = defined |> Map.merge(own) |> Map.merge(replaced)
-        lines = Enum.flat_map(own, &ran/1) ++ Enum.flat_map(Map.keys(seen), &asked(&1, own))
-        now = Aiex.KeptState.now(own)
-
-        kept =
-          for store <- Aiex.KeptState.changed(Process.put(:kept, now) || now, now),
-              do: [:kept, store]
-
-        send(from, {self(), for(fields <- lines ++ kept, do: [Enum.join(fields, "\t"), ?\n])})
-        collect(own, %{})
-
-      _own_call ->
-        collect(own, seen)
+      message ->
+        loop(observe(message, state))
     end
   end
 
-  defp event(:undefined, [module, name, arguments]),
-    do: {:undefined, {module, name, length(arguments)}}
+  defp answer(:ready, _from, state), do: state
+  defp answer(:mix, from, state), do: %{state | mix: from}
 
-  defp event(:file, [path, modes]) when is_list(modes),
-    do: {:file, if(:ram not in modes, do: path)}
+  defp answer(:stop, _from, state) do
+    :trace.session_destroy(state.session)
+    Process.unregister(__MODULE__)
+    state
+  end
 
-  defp event(:modules, [_app, key]), do: {:modules, key}
-  defp event(kind, [subject | _]), do: {kind, subject}
+  defp answer(:end_suite, _from, state), do: end_stage(state)
 
-  defp ran({module, origin}) do
-    case {covered(module), origin} do
-      {[], _} -> []
-      {_, path} when is_binary(path) -> [[:file, path]]
-      {[_ | _] = functions, :compiled} -> [[:ran, module | functions]]
-      _replaced -> [[:module, module]]
+  defp answer(:flush, _from, state) do
+    state = end_stage(state)
+    append(state, "end\t#{if native_code?(), do: "native"}\t\n")
+    %{state | written: state.written + 1}
+  end
+
+  defp answer({:begin_suite, by_process?}, _from, state) do
+    state = end_stage(state)
+    send(self(), :look)
+
+    counters =
+      if by_process?,
+        do: CallCounters.start(for {module, origin} <- state.own, is_atom(origin), do: module)
+
+    %{state | counters: counters, concurrent?: true}
+  end
+
+  # Other files may call a module that a test file defines.
+  defp answer({:define, module, file}, _from, state) do
+    if state.counters, do: Enum.each(callable(module), &CallCounters.add(state.counters, &1))
+    %{state | own: Map.put_new(state.own, module, {:defined, file})}
+  end
+
+  defp answer({:open_alone, part}, from, state) do
+    ends? = state.concurrent? and ProcessOwners.idle?(state.owners)
+    answer({:open, part}, from, if(ends?, do: end_stage(state), else: state))
+  end
+
+  defp answer({:open, part}, from, state),
+    do: %{state | owners: ProcessOwners.open(state.owners, from, part, now())}
+
+  defp answer({:close, part}, from, state) do
+    state = %{state | owners: ProcessOwners.close(state.owners, from, part, now())}
+
+    if not state.concurrent? and ProcessOwners.idle?(state.owners),
+      do: end_stage(state),
+      else: state
+  end
+
+  defp observe({:trace_ts, pid, :call, {module, _, _}, _}, state) when module in @muted_modules do
+    # a test may call them, too
+    of_tool? = pid == state.mix or module == ExUnit.FailuresManifest
+    if of_tool?, do: %{state | muted: MapSet.put(state.muted, pid)}, else: state
+  end
+
+  defp observe({:trace_ts, pid, ended, _, _, _}, state)
+       when ended in [:return_from, :exception_from],
+       do: %{state | muted: MapSet.delete(state.muted, pid)}
+
+  defp observe({:trace_ts, pid, :call, call, _}, state) when pid != self(),
+    do: if(pid in state.muted, do: state, else: observe({:note, pid, Lookups.event(call)}, state))
+
+  defp observe({:note, pid, event}, state),
+    do: %{state | seen: MapSet.put(state.seen, {event, if(state.counters, do: pid)})}
+
+  defp observe({:trace_ts, parent, :spawn, pid, _, time}, %{counters: %{}} = state) do
+    state = %{state | owners: ProcessOwners.spawned(state.owners, pid, parent, time)}
+    if map_size(state.owners.spawns) > @processes_max, do: stop_counting(state), else: state
+  end
+
+  defp observe({:trace_ts, pid, :exit, _, time}, %{counters: %{}} = state),
+    do: %{state | owners: ProcessOwners.exited(state.owners, pid, time)}
+
+  defp observe(_other, state), do: state
+
+  defp look(%{counters: nil} = state), do: state
+
+  defp look(state) do
+    {microseconds, counters} =
+      :timer.tc(fn -> CallCounters.drop_hot(state.counters, state.own) end)
+
+    if counters.hot != %{},
+      do: File.write!(Path.join(state.request.results, "slowed"), "", [:raw])
+
+    # at most a tenth of one processor
+    Process.send_after(self(), :look, max(@look_ms, div(microseconds, 100)))
+    %{state | counters: counters}
+  end
+
+  defp stop_counting(state) do
+    if state.counters, do: CallCounters.stop(state.counters)
+    %{state | counters: nil}
+  end
+
+  defp end_stage(state) do
+    state = catch_up(state, :trace.delivered(state.session, :all))
+
+    # a mock library replaces a module, and its counters with it
+    replaced =
+      for {{:replaced, module}, _} <- state.seen,
+          state.own[module] == :compiled,
+          into: %{},
+          do: {module, :replaced}
+
+    state = %{state | own: Map.merge(state.own, replaced)}
+    used = Enum.flat_map(state.own, &ran(&1, state.counters)) ++ asked(state)
+    # who had called it in this stage is no longer known
+    used =
+      for(
+        {{:replaced, module}, _} <- state.seen,
+        state.own[module] == :replaced,
+        uniq: true,
+        do: {[:module, module], []}
+      ) ++ used
+
+    state = stop_counting(state)
+    stores = KeptState.now(state.own)
+
+    kept =
+      for store <- KeptState.changed(state.stores || stores, stores), do: {[:kept, store], []}
+
+    parts = divide(kept ++ used, state.owners)
+
+    for {{{kind, file}, lines}, number} <- Enum.with_index(parts, state.written) do
+      File.write!(Path.join(state.request.results, "used.#{number}"), lines, [:raw])
+      append(state, "#{state.written}\t#{kind}\t#{file}\n")
+    end
+
+    %{
+      state
+      | seen: MapSet.new(),
+        owners: ProcessOwners.still_open(state.owners),
+        concurrent?: false,
+        stores: stores,
+        written: state.written + map_size(parts)
+    }
+  end
+
+  defp catch_up(state, delivered) do
+    receive do
+      {:trace_delivered, :all, ^delivered} ->
+        state
+
+      message when elem(message, 0) in [:trace_ts, :note] ->
+        catch_up(observe(message, state), delivered)
     end
   end
 
-  # Also resets the counters.
-  defp covered(module) do
-    if :erlang.module_loaded(module) do
-      functions =
-        for {{name, arity}, true} <- :code.get_coverage(:function, module), do: "#{name}/#{arity}"
+  # `used` has the fields of each line, with the processes that it is about.
+  defp divide(used, owners) do
+    all = with [] <- ProcessOwners.parts(owners), do: [@everyone]
+    pids = for {_, pids} <- used, pid <- pids, uniq: true, do: pid
+    parts_of = Map.new(pids, &{&1, with([] <- ProcessOwners.parts(owners, &1), do: all)})
 
-      if functions != [], do: :code.reset_coverage(module)
-      functions
-    else
-      []
-    end
-  rescue
-    ArgumentError -> :unknown
+    for {fields, pids} <- used,
+        line = Enum.join(fields, "\t") <> "\n",
+        part <- if(pids == [], do: all, else: Enum.uniq(Enum.flat_map(pids, &parts_of[&1]))),
+        reduce: Map.from_keys(all, []),
+        do: (parts -> Map.update!(parts, part, &[line | &1]))
   end
 
-  defp asked({:modules, key}, _own), do: if(key == :modules, do: [[:modules, ""]], else: [])
-
-  defp asked({:undefined, {module, name, arity}}, own),
-    do: if(function_exported?(module, name, arity), do: [], else: asked({:exports, module}, own))
-
-  # What another program reads is not seen. OTP's own read nothing of the project.
-  defp asked({:program, {how, command}}, _own) when how in [:spawn, :spawn_executable] do
-    of_otp = ["inet_gethost", "disksup", "/os_mon-", "_drv"]
-    if String.contains?("#{command}", of_otp), do: [], else: [[:unseen, ""]]
+  defp asked(state) do
+    for {event, pids} <- Enum.group_by(state.seen, &elem(&1, 0), &elem(&1, 1)),
+        fields <- Lookups.lines(event, state.own),
+        do: {fields, pids}
   end
 
-  defp asked({:file, {path, modes}}, own) when is_list(modes), do: asked({:file, path}, own)
+  defp ran({module, origin}, counters) do
+    case {Coverage.take(module), origin} do
+      {:unknown, {:defined, file}} ->
+        [{[:defined, file], []}]
 
-  defp asked({kind, path}, _own) when kind in [:file, :directory] do
-    path = Path.expand(path)
-    # `priv` in the build is a link into the project
-    for place <- followed(Path.split(path), "", @links_max), do: [kind, place]
-  rescue
-    # an open file, or one in memory
-    _ -> []
-  end
+      {:unknown, _} ->
+        [{[:module, module], []}]
 
-  # A module that is missing may be added to the project.
-  defp asked({kind, module}, own) when is_atom(module) do
-    is_missing =
-      kind in [:exists, :exports] and not :erlang.module_loaded(module) and
-        not String.starts_with?("#{module}", "elixir_compiler_")
+      {[], _} ->
+        []
 
-    if is_missing or own[module] in [:compiled, :replaced], do: [[kind, module]], else: []
-  end
+      {functions, {:defined, file}} ->
+        for {_, name, arity} = function <- callable(module),
+            {name, arity} in functions,
+            do: {[:defined, file], callers(counters, function)}
 
-  defp asked(_other, _own), do: []
+      {functions, _} ->
+        for {name, arity} <- functions do
+          fields =
+            if origin == :compiled,
+              do: [:ran, module, "#{name}/#{arity}"],
+              else: [:module, module]
 
-  # The links on the way, and where they lead.
-  defp followed([], place, _links), do: [place]
-
-  defp followed([name | rest], above, links) do
-    place = if above == "", do: name, else: Path.join(above, name)
-
-    case links > 0 and :prim_file.read_link(place) do
-      {:ok, target} ->
-        [place | followed(Path.split(Path.expand(target, above)) ++ rest, "", links - 1)]
-
-      _no_link ->
-        followed(rest, place, links)
+          {fields, callers(counters, {module, name, arity})}
+        end
     end
   end
+
+  defp callers(nil, _function), do: []
+  defp callers(counters, function), do: CallCounters.callers(counters, function)
+
+  # Not its tests, nor what ExUnit and the compiler call.
+  defp callable(module) do
+    for true <- [:erlang.module_loaded(module)],
+        {name, arity} <- :erlang.get_module_info(module, :exports),
+        not String.contains?("#{name}", [" ", "__ex_unit", "__info__", "module_info"]),
+        do: {module, name, arity}
+  end
+
+  # What a NIF reads is not seen. OTP's own read nothing of the project.
+  defp native_code? do
+    Enum.any?(:code.all_loaded(), fn {module, file} ->
+      is_list(file) and not :lists.prefix(:code.root_dir(), file) and
+        :erlang.get_module_info(module, :nifs) != []
+    end)
+  end
+
+  defp append(state, line),
+    do: File.write!(Path.join(state.request.results, "parts"), line, [:append, :raw])
+
+  defp now, do: :erlang.monotonic_time()
 end

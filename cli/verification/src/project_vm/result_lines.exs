@@ -25,6 +25,7 @@ defmodule Aiex.ResultLines do
         test.tags[:file] &&
           Path.relative_to(test.tags[:file], System.get_env("AIEX_PROJECT", File.cwd!())),
       line: test.tags[:line] || 0,
+      async: test.tags[:async] == true,
       seed: Process.get(:seed),
       time_us: test.time
     )
@@ -66,6 +67,7 @@ defmodule Aiex.ResultLines do
   end
 
   def json(nil), do: "null"
+  def json(value) when is_boolean(value), do: to_string(value)
   def json(value) when is_integer(value), do: Integer.to_string(value)
 
   def json(text) do

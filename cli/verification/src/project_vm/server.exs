@@ -2,7 +2,7 @@
 #
 # A request is packets on descriptor 3: the number of those that follow, a verb, its fields. What it
 # prints stands between the lines `MARK begin` and `MARK STATUS`; its results are files in
-# DIRECTORY/NUMBER. After a status other than `ok` and `tests_failed` the VM ends.
+# DIRECTORY/NUMBER. After a status other than `ok`, `tests_failed` and `source_error` the VM ends.
 defmodule Mix.Tasks.Aiex.Serve do
   @moduledoc false
   use Mix.Task
@@ -10,7 +10,7 @@ defmodule Mix.Tasks.Aiex.Serve do
   @impl true
   def run([directory, mark]) do
     Aiex.SettingFiles.stop()
-    Aiex.Recorder.enable()
+    Aiex.Coverage.enable()
     Aiex.TestDatabase.isolate("test")
     System.argv(["test"])
     requests = Port.open({:fd, 3, 3}, [:in, :binary, :eof, packet: 4])
@@ -40,9 +40,9 @@ defmodule Mix.Tasks.Aiex.Serve do
     if Process.whereis(Logger), do: Logger.flush()
     Aiex.Needs.flush()
     say(state, status)
-    unless status in [:ok, :tests_failed], do: System.halt(1)
+    unless status in [:ok, :tests_failed, :source_error], do: System.halt(1)
     # while the next edit is thought of
-    if verb in ["test", "batches", "migrations"], do: Aiex.VmState.restore()
+    if verb in ["test", "suite", "migrations"], do: Aiex.VmState.restore()
     serve(%{state | number: number + 1})
   end
 
@@ -60,10 +60,10 @@ defmodule Mix.Tasks.Aiex.Serve do
   defp answer("format", texts, results), do: Aiex.Format.run(texts, results)
 
   defp answer("test", files, results),
-    do: with(:ok <- compiled(results), do: Aiex.TestRun.run(seeded(files), results))
+    do: with(:ok <- compiled(results), do: Aiex.TestRun.run(files, results))
 
-  defp answer("batches", fields, results),
-    do: with(:ok <- compiled(results), do: Aiex.TestBatches.run(seeded(fields), results))
+  defp answer("suite", fields, results),
+    do: with(:ok <- compiled(results), do: Aiex.Suite.run(fields, results))
 
   defp answer("migrations", fields, results),
     do: with(:ok <- compiled(results), do: Aiex.Migrations.run(fields, results))
@@ -92,10 +92,18 @@ defmodule Mix.Tasks.Aiex.Serve do
          do: Aiex.Compile.run({:whole, again == "again"}, nowhere, claim, results)
   end
 
-  defp seeded(fields) do
-    {seeds, fields} = Enum.split_with(fields, &String.starts_with?(&1, "\0seed "))
-    Process.put(:seeds, for("\0seed " <> seed <- seeds, do: String.to_integer(seed)))
-    fields
+  defp answer("compile", ["edited" | fields], results) do
+    with true <- Process.get(:compiled, false),
+         :ok <- dependencies(),
+         {:ok, edited} <- Aiex.EditedFiles.compile(Path.dirname(results)) do
+      Aiex.Compile.run({:edited, edited}, "", [], results)
+    else
+      needs_mix when needs_mix in [false, :needs_mix] ->
+        answer("compile", ["whole" | fields], results)
+
+      status ->
+        status
+    end
   end
 
   defp compiled(results) do
@@ -104,7 +112,8 @@ defmodule Mix.Tasks.Aiex.Serve do
 
   defp dependencies do
     load = fn ->
-      Aiex.StaleSources.mark_local_dependencies()
+      unless Process.get(:compiled_dependencies), do: Aiex.StaleSources.mark_local_dependencies()
+      Process.put(:compiled_dependencies, true)
       Mix.Task.run("loadpaths", [])
       Aiex.StaleSources.check_local_dependencies()
     end

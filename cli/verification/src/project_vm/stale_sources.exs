@@ -22,6 +22,12 @@ defmodule Aiex.StaleSources do
         do: mark(app, opts[:dest], since)
   end
 
+  # Those of these sources whose text or external resources are not what Mix has compiled.
+  def changed(sources) do
+    {_file, since, _settings} = last_check()
+    Enum.filter(sources, &stale?(&1, &1.root, since))
+  end
+
   defp last_check do
     file = Path.join(Mix.Project.build_path(), "aiex.checked.#{Mix.Project.config()[:app]}")
 
@@ -53,6 +59,8 @@ defmodule Aiex.StaleSources do
     now =
       for %{scm: Mix.SCM.Path, opts: opts} <- Mix.Dep.cached(),
           !opts[:from_umbrella],
+          # the executor follows those, as it does fetched ones
+          Path.dirname(opts[:dest]) != Mix.Project.deps_path(),
           pattern <- ["mix.exs", "{lib,src}/**/*.*"],
           file <- Path.wildcard(Path.join(opts[:dest], pattern)),
           do: {file, File.read(file) |> :erlang.phash2()}

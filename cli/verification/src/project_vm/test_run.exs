@@ -6,19 +6,21 @@ defmodule Aiex.TestRun do
   @tasks ~w(test app.start app.config)
 
   # Without files all tests run. Each one's result goes to `tests`.
-  def run(files, results, prepare \\ fn -> :ok end) do
+  def run(files, results) do
+    prepare(results)
+    in_process(fn -> test(files) end)
+  end
+
+  def prepare(results) do
     Aiex.VmState.remember()
     System.put_env("AIEX_PROJECT", File.cwd!())
     System.put_env("AIEX_RESULTS", Path.join(results, "tests"))
     Enum.each(@tasks, &Mix.Task.reenable/1)
 
     # not an option, which would overrule the project's own seed
-    for seed <- Process.get(:seeds, []),
+    for seed <- Process.delete(:seeds) || [],
         Application.get_env(:ex_unit, :seed) == nil,
         do: Application.put_env(:ex_unit, :seed, seed, persistent: true)
-
-    prepare.()
-    in_process(fn -> test(files) end)
   end
 
   def in_process(work) do

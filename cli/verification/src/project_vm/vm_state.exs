@@ -12,6 +12,9 @@ defmodule Aiex.VmState do
 
   def restore do
     before = Process.delete(__MODULE__)
+
+    # Mix leaves it stopped in a project that does not list it, and OTP would then print its own reports
+    Application.ensure_all_started(:logger)
     :logger.set_primary_config(:level, :none)
     end_processes(before.processes)
     for app <- started() -- (before.started ++ @kept), do: Application.stop(app)

@@ -48,6 +48,8 @@ struct Tried<'s> {
     mutant: DrawnMutant<'s>,
     verdict: Verdict,
     seconds: f64,
+    /// With no test file left for the last check.
+    has_passed_warm: bool,
 }
 
 struct Judge<'c> {
@@ -73,16 +75,7 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
             .into_iter()
             .filter(|it| !known.iter().any(|line| line["mutant"] == json!(it)))
         {
-            let mut verdicts = checkout.turn(
-                mutant.path,
-                &[mutated(&checkout, mutant.path, vec![&mutant])],
-            )?;
-            checkout.write(mutant.path, &checkout.sources[mutant.path])?;
-            let tried = Tried {
-                seconds: verdicts.iter().map(|it| it.1).sum(),
-                verdict: verdicts.pop().context("no verdict")?.0,
-                mutant,
-            };
+            let tried = in_a_turn(&checkout, mutant)?;
             if tried.ours() != Some(true)
                 || passed.iter().any(|it| it.mutant.is_near(&tried.mutant))
             {
@@ -95,11 +88,7 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
             }
         }
         judge.hear(&passed)?;
-        let outcomes = Vec::from_iter(
-            logged(&log)
-                .iter()
-                .map(|it| (it["ours"].as_bool(), it["judge"] == true)),
-        );
+        let outcomes = Vec::from_iter(logged(&log).iter().map(outcome));
         let note = format!(
             "of {}, of which mix test kills {}",
             outcomes.len(),
@@ -127,6 +116,46 @@ pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
         }
     }
     Ok(())
+}
+
+fn in_a_turn<'s>(checkout: &Checkout, mutant: DrawnMutant<'s>) -> Result<Tried<'s>> {
+    let mut verdicts = checkout.turn(
+        mutant.path,
+        &[
+            harmless(checkout, mutant.path),
+            mutated(checkout, mutant.path, vec![&mutant]),
+        ],
+    )?;
+    checkout.write(mutant.path, &checkout.sources[mutant.path])?;
+    let of_mutant = &verdicts[1].0;
+    Ok(Tried {
+        has_passed_warm: of_mutant.warm
+            && !of_mutant.has_failed()
+            && of_mutant.unfinished().is_none(),
+        seconds: verdicts.iter().map(|it| it.1).sum(),
+        verdict: verdicts.pop().context("no verdict")?.0,
+        mutant,
+    })
+}
+
+/// Whether Aiex and the judge passed a mutant. A wrong pass in the warm VM counts, although the last check corrects it.
+fn outcome(line: &Value) -> (Option<bool>, bool) {
+    let passes = line["judge"] == true;
+    let was_missed = line["passed_warm"] == true && !passes;
+    (
+        line["ours"].as_bool().map(|ours| ours || was_missed),
+        passes,
+    )
+}
+
+/// A first edit, so that the mutant meets a warm VM.
+fn harmless(checkout: &Checkout, path: &str) -> String {
+    let comment = if path.ends_with("eex") {
+        "<%!-- edited --%>"
+    } else {
+        "# edited"
+    };
+    format!("{}\n{comment}\n", checkout.sources[path])
 }
 
 fn logged(log: &Path) -> Vec<Value> {
@@ -207,7 +236,7 @@ impl Judge<'_> {
             writeln!(
                 self.log,
                 "{}",
-                json!({"mutant": it.mutant, "ours": it.ours(), "judge": passes, "together": all.len(), "seconds": it.seconds, "verdict": it.verdict, "said": said})
+                json!({"mutant": it.mutant, "ours": it.ours(), "passed_warm": it.has_passed_warm, "judge": passes, "together": all.len(), "seconds": it.seconds, "verdict": it.verdict, "said": said})
             )?;
         }
         Ok(())

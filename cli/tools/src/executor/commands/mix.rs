@@ -23,7 +23,11 @@ use crate::{
     sandbox::{Finished, Job, ResidentProcess},
     walk::{WalkFilter, walk},
 };
-use aiex_verification::project_vm::{PROGRESS, REDIRECTION, SEED_FIELD, Verb, VmStatus};
+use aiex_verification::{
+    output_sanitizing::clip,
+    project_vm::{PROGRESS, REDIRECTION, Verb, VmStatus},
+    suite_request::SuiteRequest,
+};
 
 /// A VM without a request ends after this.
 const IDLE: Duration = Duration::from_secs(300);
@@ -31,7 +35,7 @@ const IDLE: Duration = Duration::from_secs(300);
 const REQUESTS_MAX: usize = 400;
 /// Of a request in the record of accesses.
 const LINE_BYTES_MAX: usize = 1_000;
-/// Recorded test files run one at a time, and idle schedulers would spin.
+/// Idle schedulers would spin, and take processor time from the database.
 const NO_BUSY_WAITING: &str = "+sbwt none +sbwtdcpu none +sbwtdio none";
 /// What a VM reads anew for each verdict.
 const READ_ANEW: [&str; 2] = ["lib", "test"];
@@ -60,6 +64,15 @@ impl MixAnswer {
     /// One of its result files; they last until the next request.
     pub(super) fn text(&self, name: &str) -> Option<String> {
         self.exchange.text(&format!("{}/{name}", self.number))
+    }
+
+    /// The BEAM file of a module that the VM has compiled beside Mix's build.
+    pub(super) fn edited_module(&self, atom: &str) -> Option<Vec<u8>> {
+        let path = WorkspacePath::parse(&format!("edited/{atom}.beam")).ok()?;
+        match self.exchange.blob(path.as_str())? {
+            aiex_checkpoints::Blob::File { bytes, .. } => Some(bytes),
+            aiex_checkpoints::Blob::Link(_) => None,
+        }
     }
 
     pub(super) const fn is_first(&self) -> bool {
@@ -165,7 +178,7 @@ impl Executor {
         // these follow the request to compile at once
         let continues = matches!(
             request.verb,
-            Verb::Layout | Verb::Migrations | Verb::Schemas | Verb::Test | Verb::Batches
+            Verb::Layout | Verb::Migrations | Verb::Schemas | Verb::Test | Verb::Suite
         );
         let mut vm = match waiting {
             Some(vm) if continues => vm,
@@ -265,24 +278,25 @@ impl Executor {
         request: &MixRequest<'_>,
         line: &str,
     ) -> Result<Option<MixAnswer>> {
-        let runs_tests = matches!(request.verb, Verb::Test | Verb::Migrations | Verb::Batches);
+        let runs_tests = matches!(request.verb, Verb::Test | Verb::Migrations | Verb::Suite);
         let limit = if runs_tests {
             request.limit
         } else {
             self.config.policy.command_limit(None, request.limit)
         };
         let progress = |said: &str| {
-            if request.verb != Verb::Batches {
+            if request.verb != Verb::Suite {
                 (self.progress)(&format!("{line}: {said}"));
             } else if said.starts_with(PROGRESS) {
                 (self.progress)(said);
             }
         };
+        let echo = |text: &str| self.echo.iter().for_each(|echo| (echo.0)(text));
         let before = self.project_masks()?;
         let bytes = request.verb.request(&request.fields);
-        let Some(mut reply) = vm
-            .process
-            .ask(&bytes, limit, &self.cancellation, &progress)?
+        let Some(mut reply) =
+            vm.process
+                .ask(&bytes, limit, &self.cancellation, &progress, &echo)?
         else {
             return Ok(None);
         };
@@ -297,7 +311,7 @@ impl Executor {
                 | Verb::Migrations
                 | Verb::Schemas
                 | Verb::Test
-                | Verb::Batches
+                | Verb::Suite
         );
         let status = if reply.finished.broke_rules {
             VmStatus::Failed
@@ -382,22 +396,11 @@ pub(super) fn ended() -> Error {
 
 /// The line for the record of accesses.
 fn shown_line(request: &MixRequest<'_>) -> String {
-    let fields = Vec::from_iter(
-        request
-            .fields
-            .iter()
-            .map(String::as_str)
-            .filter(|field| !field.starts_with(SEED_FIELD)),
-    );
     let mut line = format!("mix {}", request.verb.name());
     if request.verb == Verb::Test {
-        line = format!("{line} {}", fields.join(" "));
-    } else if let (Verb::Batches, [_, _, batches @ ..]) = (request.verb, &fields[..]) {
-        line = aiex_verification::output_sanitizing::clip(
-            format!("mix test {}", batches.join(" ").replace('\0', " ")),
-            LINE_BYTES_MAX,
-        )
-        .replace('\n', " ");
+        line = format!("{line} {}", request.fields.join(" "));
+    } else if request.verb == Verb::Suite {
+        line = clip(SuiteRequest::command(&request.fields), LINE_BYTES_MAX).replace('\n', " ");
     }
     match request.project.as_str() {
         "" => line,

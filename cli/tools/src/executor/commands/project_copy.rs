@@ -78,6 +78,8 @@ pub(in crate::executor) struct Copy {
     purpose: CopyPurpose,
     /// Has dependencies of its own, not the lent ones.
     has_dependencies: AtomicBool,
+    /// It is of the present tree, and nothing has run in it.
+    is_new: AtomicBool,
     /// For the projects whose lock is not the present one.
     older_dependencies: Vec<(WorkspacePath, PathBuf)>,
 }
@@ -194,6 +196,10 @@ impl Executor {
             !copy.is_elsewhere(),
         )?;
         build.follow()?;
+        // at another path, Mix would compile all of a refreshed build
+        if copy.is_new.swap(false, Ordering::Relaxed) && shown_at == root {
+            build.refresh()?;
+        }
         // after the present ones, so that the seed is known not to be built from these
         if let Some((_, older)) = copy
             .older_dependencies
@@ -357,6 +363,7 @@ impl Executor {
             place: place.map_err(failed)?,
             purpose,
             has_dependencies: false.into(),
+            is_new: overlay.is_empty().into(),
             older_dependencies: ReplacedDependencies { tools: self }.of_tree(overlay),
         };
         fs::create_dir(copy.tree())

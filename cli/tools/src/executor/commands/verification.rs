@@ -54,16 +54,18 @@ pub struct Requested {
     pub claim: Vec<String>,
     /// The project's code runs in a copy, and cannot write the tree.
     pub in_copy: bool,
+    pub tests: crate::TestOptions,
 }
 
 impl Requested {
-    pub const fn new(purpose: VerdictPurpose, base: BaseTree) -> Self {
+    pub fn new(purpose: VerdictPurpose, base: BaseTree) -> Self {
         Self {
             purpose,
             base,
             paths: Vec::new(),
             claim: Vec::new(),
             in_copy: false,
+            tests: crate::TestOptions::default(),
         }
     }
 

@@ -112,7 +112,7 @@ impl Verifier<'_> {
             !builds
                 .iter()
                 .any(|build| project.is_beneath(&build.directory))
-                && !self.tools.map_file(project).exists()
+                && !self.map_file(project).exists()
         };
         owners
             .iter()
@@ -123,7 +123,7 @@ impl Verifier<'_> {
 
     fn has_read_one(&self, project: &WorkspacePath, paths: &[String]) -> bool {
         let is_one = |input: &Input| matches!(input, Input::File(read) | Input::Directory(read) if paths.iter().any(|path| Path::new(path).starts_with(read)));
-        let map = TestMap::from_bytes(&fs::read(self.tools.map_file(project)).unwrap_or_default());
+        let map = TestMap::from_bytes(&fs::read(self.map_file(project)).unwrap_or_default());
         map.users(is_one).values().any(Option::is_some)
     }
 }

@@ -1,38 +1,54 @@
-//! The tests step: the test files that have not passed with the present code, the likeliest failure first.
+//! The tests step: the test files that have not passed with the present code.
 
 use aiex_contract::StepStatus;
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use aiex_verification::{
-    VerdictPurpose, module_names,
+    VerdictPurpose,
+    blame::SuiteRun,
+    module_names,
     obstacles::{Blocked, explain, withheld_variables},
-    project_vm::{Verb, VmStatus},
-    selection::{TestSelection, changed_functions, select},
+    project_vm::VmStatus,
+    selection::{TestSelection, changed_functions, select, why_all},
     step,
-    tally::{Tally, counted, files_of},
+    suite_report::SuiteReport,
+    tally::{Tally, counted},
+    test_map::PassedFile,
 };
 
 use super::{
-    super::mix::{MixAnswer, MixRequest},
+    super::mix::MixAnswer,
     Taken,
     affected_projects::Build,
-    reruns::suite_run,
+    reruns::{mix_request, suite_run},
     test_records::Suite,
     tests_summary::TestsSummary,
     verifier::Verifier,
 };
 use crate::{
-    VerdictStep, access_log::AccessLog, clock::Stopwatch, error::Result, path::WorkspacePath,
+    Executor, VerdictStep,
+    access_log::AccessLog,
+    clock::{Stopwatch, unique_name},
+    error::Result,
+    path::WorkspacePath,
 };
-
-/// Files that run side by side where nothing is recorded.
-const BATCH_FILES_MAX: usize = 20;
 
 /// One run of test files; their paths are relative to the project.
 pub(super) struct Round<'r> {
     pub(super) project: &'r WorkspacePath,
-    pub(super) selection: &'r TestSelection,
     pub(super) files: &'r [String],
+}
+
+/// What came of a round.
+pub(super) struct FinishedRun {
+    pub(super) answer: MixAnswer,
+    pub(super) run: SuiteRun,
+    pub(super) report: SuiteReport,
+    /// What the files used that failed.
+    failed: BTreeMap<String, PassedFile>,
 }
 
 impl Verifier<'_> {
@@ -49,8 +65,12 @@ impl Verifier<'_> {
                 0,
             ));
         }
-        let mut summary = TestsSummary::new(Stopwatch::start(), self.lacks_base());
-        for project in projects() {
+        let mut summary = TestsSummary::new(
+            Stopwatch::start(),
+            self.lacks_base(),
+            self.requested.tests.clone(),
+        );
+        for project in projects().filter(|project| self.requested.tests.covers(project)) {
             let mut suite = self.suite(project, trail)?;
             let selection = self.select_tests(&suite);
             summary
@@ -115,11 +135,9 @@ impl Verifier<'_> {
             .iter()
             .flat_map(|it| WorkspacePath::parse(it));
         let mut left = Vec::from_iter(paths.map(|it| it.relative_to(project).to_owned()));
-        let mut due = selection.due;
         while !left.is_empty() {
             let round = Round {
                 project,
-                selection,
                 files: &left,
             };
             let limit = self
@@ -128,10 +146,14 @@ impl Verifier<'_> {
                 .policy
                 .tests_limit()
                 .saturating_sub(summary.spent);
-            let (mut done, answer) = self.run_batches(suite, &round, due, limit, trail)?;
+            let FinishedRun {
+                answer,
+                run,
+                report,
+                failed,
+            } = self.run_round(suite, &round, limit, trail)?;
             summary.spent += Duration::from_millis(answer.finished.duration_ms);
-            let run = suite_run(&answer);
-            summary.add(&run.tally, done.len());
+            summary.add(&run.tally, &report);
             summary
                 .withheld
                 .extend(withheld_variables(&answer.needs(), self.tools));
@@ -141,6 +163,9 @@ impl Verifier<'_> {
             summary.obstacle = obstacle.clone().or(summary.obstacle.take());
             let blame = self.blame(&round, &run, obstacle, trail)?;
             summary.take_in(&blame, &run.tally);
+            if summary.obstacle.is_none() {
+                self.record_old_failures(suite, failed, &run.tally, &blame.tests.failing_before);
+            }
             // a failure in a warm VM is tried again, and that of a refactoring is put back
             if !(self.purpose() == VerdictPurpose::Refactoring || self.is_warm() && blame.counts) {
                 let repaired = self.tools.note_run(project, &run.tally, &summary.tests);
@@ -149,13 +174,13 @@ impl Verifier<'_> {
             if blame.counts {
                 return Ok(Some(summary.fails(&run.tally, &run.output)));
             }
-            done.extend(blame.left_out);
             let count = left.len();
-            left.retain(|it| !done.contains(it));
+            left.retain(|file| {
+                !report.files.contains_key(file) && blame.left_out.as_ref() != Some(file)
+            });
             if answer.finished.timed_out || left.len() == count {
                 return Err(self.incomplete(selection.files.len(), &left, &answer));
             }
-            due = left.len();
             if !left.is_empty() && !self.is_warm() {
                 self.tools.end_warm_vms();
             }
@@ -176,76 +201,57 @@ impl Verifier<'_> {
             ),
             Some(file) => Blocked::new(
                 format!("{finished}: mix test ended without running {file}"),
-                "run `mix test` yourself; an alias `test` in mix.exs must pass its arguments on",
+                "run `mix test` yourself; an alias `test` in mix.exs must run the tests in its own VM, and --max-failures must not stop at an old failure",
             ),
         }
     }
 
-    /// Also gives the files that ran to their end.
-    fn run_batches(
+    fn run_round(
         &self,
         suite: &mut Suite,
         round: &Round<'_>,
-        due: usize,
         limit: Duration,
         trail: &mut AccessLog,
-    ) -> Result<(BTreeSet<String>, MixAnswer)> {
-        let (mode, size) = if suite.layout.can_record {
-            ("record", 1)
-        } else {
-            ("", BATCH_FILES_MAX)
+    ) -> Result<FinishedRun> {
+        let echo = self.requested.tests.echo.clone();
+        let mut request = self.suite_request(round.project, round.files);
+        request.limit = limit;
+        request.shows_progress = echo.is_none();
+        request.token = suite.layout.can_record.then(unique_name);
+        if self.is_warm() && self.may_be_quick() {
+            request.kept.extend(round.files.iter().filter_map(|file| {
+                let token = suite
+                    .kept
+                    .token(round.project.child(file).as_str(), &suite.now)?;
+                Some((file.clone(), token.to_owned()))
+            }));
+        }
+        let tree = self.tools.tree_signature();
+        let tools = Executor {
+            echo,
+            ..self.tools.clone()
         };
-        let group = |file: &String| {
-            let path = round.project.child(file);
-            (
-                round.selection.nearest.contains(path.as_str()),
-                self.tools.mix_project(&path),
-            )
-        };
-        let [first, more] =
-            <[_; 2]>::from(round.files.split_at(due.min(round.files.len()))).map(|files| {
-                Vec::from_iter(
-                    files
-                        .chunk_by(|a, b| group(a) == group(b))
-                        .flat_map(|it| it.chunks(size)),
-                )
-            });
-        let mut fields = vec![mode.to_owned(), first.len().to_string()];
-        let batches = [first, more].concat();
-        fields.extend(batches.iter().map(|it| it.join("\0")));
-        let request = MixRequest {
-            limit,
-            ..self.test_request(round.project, Verb::Batches, fields)
-        };
-        let answer = self.tools.run_mix(&request, None, trail)?;
-        let lines = answer.text("batches").unwrap_or_default();
-        if lines.is_empty() && answer.status.goes_on()
-            || answer.status != VmStatus::Ok && self.lacks_test_module(suite, &answer)
-        {
-            // the project's tests run only as a whole
+        let answer = tools.run_mix(&mix_request(round.project, &request), None, trail)?;
+        let is_part = !self.runs_whole.get() && round.files.len() < suite.layout.tests.len();
+        if is_part && answer.status != VmStatus::Ok && self.lacks_test_module(suite, &answer) {
             self.tools.end_warm_vms();
             self.runs_whole.set(true);
-            let answer = self.tools.run_mix(
-                &self.test_request(round.project, Verb::Test, Vec::new()),
-                None,
-                trail,
-            )?;
-            if suite.layout.can_record {
-                self.drop_records(suite, &files_of(&tally(&answer).failures()));
-            }
-            let has_run = answer.status.goes_on() && !tally(&answer).0.is_empty();
-            return Ok((
-                round.files.iter().filter(|_| has_run).cloned().collect(),
-                answer,
-            ));
+            return self.run_round(suite, round, limit, trail);
         }
-        if suite.layout.can_record {
-            self.record(suite, round.files, &answer, self.is_warm());
+        let mut finished = FinishedRun {
+            run: suite_run(&answer),
+            report: SuiteReport::read(&answer.text("files").unwrap_or_default()),
+            failed: BTreeMap::new(),
+            answer,
+        };
+        if let Some(token) = &request.token {
+            finished.failed = self.record(suite, &finished, token);
         }
-        let done = lines
-            .lines()
-            .filter_map(|line| batches.get(line.split(' ').next()?.parse::<usize>().ok()?));
-        Ok((done.copied().flatten().cloned().collect(), answer))
+        self.tools
+            .memory()
+            .verified
+            .keep_run(tree, round.project, &finished);
+        Ok(finished)
     }
 
     /// True when a test file failed for want of a module that another one defines.
@@ -277,6 +283,12 @@ impl Verifier<'_> {
             .session_record()
             .map(|it| it.red_tests())
             .unwrap_or_default();
+        let is_whole = outdated.len() == suite.layout.tests.len()
+            && outdated.len() > 1
+            && !self.purpose().is_absolute();
+        let why_all =
+            is_whole.then(|| why_all(&outdated, &suite.layout, self.requested.base.paths()));
+        let mut old_failures = suite.map.old_failures(&suite.now);
         let mut due = BTreeSet::new();
         for file in &suite.layout.tests {
             // what the session broke or the request names runs whatever the change is
@@ -293,14 +305,19 @@ impl Verifier<'_> {
                 || self.purpose() != VerdictPurpose::Refactoring
                     && (is_named || red.get(file).is_some_and(|it| it.counts));
             due.extend(is_due.then_some(file.as_str()));
-            if is_due || red.contains_key(file) {
+            if is_due || red.contains_key(file) && !old_failures.contains_key(file.as_str()) {
                 outdated.entry(file).or_default();
             }
         }
         let may_defer = self.purpose() == VerdictPurpose::Edit;
-        select(&outdated, &self.changes, &due, may_defer, |it| {
-            self.tools.text_or_empty(it)
-        })
+        old_failures.retain(|file, _| !outdated.contains_key(file));
+        TestSelection {
+            why_all,
+            old_failures: old_failures.into_values().flatten().collect(),
+            ..select(&outdated, &self.changes, &due, may_defer, |it| {
+                self.tools.text_or_empty(it)
+            })
+        }
     }
 }
 

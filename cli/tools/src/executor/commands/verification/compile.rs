@@ -59,6 +59,8 @@ pub(super) struct Compiled {
     pub(super) errors: Vec<CompilerWarning>,
     /// The directories of the projects that take warnings as errors.
     pub(super) strict: Vec<PathBuf>,
+    /// Only the edited files were compiled, so warnings in their callers may be missing.
+    pub(super) is_partial: bool,
 }
 
 impl Verifier<'_> {
@@ -199,6 +201,7 @@ impl Verifier<'_> {
     ) -> StepResult<Compiled> {
         let limit = COMPILE_LIMIT.saturating_sub(self.stopwatch.elapsed());
         let extent = match extent {
+            Extent::Whole if self.may_be_quick() && copy.is_none() => "edited",
             Extent::Whole => "whole",
             Extent::WhatDoes => "what_does",
         };
@@ -233,6 +236,7 @@ impl Verifier<'_> {
                     .into_iter()
                     .filter(|it| !self.is_about_a_mock(it))
                     .collect(),
+                is_partial: answer.text("partial").is_some(),
                 against: read("against").unwrap_or_default(),
                 doubts: read("doubts").unwrap_or_default(),
                 errors: read("errors").unwrap_or_default(),
@@ -276,15 +280,19 @@ impl Verifier<'_> {
         let text = format!("{}\n{output}", answer.finished.end());
         let is_of_a_dependency =
             output.contains("could not compile dependency") && output.contains("deps/");
-        if is_source_error(&output) && answer.status != VmStatus::Ended && !is_of_a_dependency {
+        if answer.status == VmStatus::SourceError
+            || is_source_error(&output) && answer.status != VmStatus::Ended && !is_of_a_dependency
+        {
             return Stopped::Failed(text);
         }
         let what = match answer.status {
             VmStatus::Ended => "Mix does not load the project",
             VmStatus::Dependencies => "the dependencies do not compile",
-            VmStatus::Ok | VmStatus::TestsFailed | VmStatus::Outdated | VmStatus::Failed => {
-                "the build fails"
-            }
+            VmStatus::Ok
+            | VmStatus::TestsFailed
+            | VmStatus::SourceError
+            | VmStatus::Outdated
+            | VmStatus::Failed => "the build fails",
         };
         match obstacles::explain(&answer.needs(), &output, self.tools) {
             Some(blocked) if blocked.is_certain => Stopped::Blocked(blocked),

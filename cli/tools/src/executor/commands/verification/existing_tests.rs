@@ -11,6 +11,7 @@ use super::{
     },
     affected_tests::tally,
     red_tests::listed,
+    reruns::mix_request,
 };
 use crate::{
     ToolStatus, Verdict,
@@ -20,9 +21,7 @@ use crate::{
     path::WorkspacePath,
 };
 use aiex_verification::{
-    obstacles,
-    output_sanitizing::clip,
-    project_vm::{Verb, VmStatus},
+    obstacles, output_sanitizing::clip, project_vm::VmStatus, suite_request::SuiteRequest,
     tally::labels,
 };
 
@@ -58,13 +57,15 @@ impl Executor {
                 .policy
                 .command_limit(wanted.timeout_ms, CALL_LIMIT)
                 .min(CALL_LIMIT.saturating_sub(stopwatch.elapsed()));
-            let request = MixRequest {
-                project,
-                environment: "test",
-                verb: Verb::Test,
-                fields: [&options[..], targets].concat(),
-                limit,
-            };
+            if let Some(known) = tree
+                .as_ref()
+                .filter(|_| options.is_empty())
+                .and_then(|tree| self.known_run(tree, project, targets))
+            {
+                told.push(known);
+                continue;
+            }
+            let request = self.plain_run(project, [&options[..], targets].concat(), limit);
             let (answer, blocked) = self.with_offers(|| {
                 let answer = self.run_in_new_copy(&request, trail);
                 let failed = answer.as_ref().ok().filter(|it| it.status != VmStatus::Ok);
@@ -99,6 +100,33 @@ impl Executor {
             self.memory().verified.suite = tree;
         }
         Ok((ToolStatus::Ok, told.join("\n"), None))
+    }
+
+    fn plain_run<'r>(
+        &self,
+        project: &'r WorkspacePath,
+        arguments: Vec<String>,
+        limit: Duration,
+    ) -> MixRequest<'r> {
+        let partition = self.config.variables.get("MIX_TEST_PARTITION").cloned();
+        mix_request(
+            project,
+            &SuiteRequest {
+                arguments,
+                partition,
+                limit,
+                ..SuiteRequest::default()
+            },
+        )
+    }
+
+    fn known_run(&self, tree: &str, project: &WorkspacePath, files: &[String]) -> Option<String> {
+        let run = self.memory().verified.take_run(tree, project, files)?;
+        let output = clip(run.output, OUTPUT_BYTES_MAX);
+        Some(format!(
+            "{}\nfrom the last verdict, as no file has changed since; its output:\n{output}",
+            run.tally.summary()
+        ))
     }
 
     fn run_in_new_copy(

@@ -33,7 +33,9 @@ impl Verifier<'_> {
             return Err(Stopped::Failed(warnings::list(&compiled.against)));
         }
         let found = compiled.warnings;
-        self.keep_warnings(project, &Overlay::new(), &found);
+        if !compiled.is_partial {
+            self.keep_warnings(project, &Overlay::new(), &found);
+        }
         let is_strict = |it: &CompilerWarning| {
             compiled
                 .strict

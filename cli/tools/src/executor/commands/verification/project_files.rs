@@ -1,6 +1,6 @@
 //! What verdicts read of a project without running it: hashes, texts and test maps.
 
-use std::{fs, path::PathBuf};
+use std::fs;
 
 use aiex_verification::{
     inputs::{FileHashes, hash},
@@ -11,7 +11,6 @@ use super::super::super::Executor;
 use crate::{
     BaseTree, Root, TEST_MAPS, WorkspacePath,
     build_seed::names,
-    digest::parts_hash,
     walk::{WalkFilter, walk},
 };
 
@@ -77,12 +76,5 @@ impl Executor {
             .flat_map(|it| fs::read(directory.join(it)))
             .map(|it| TestMap::from_bytes(&it))
             .collect()
-    }
-
-    pub(super) fn map_file(&self, project: &WorkspacePath) -> PathBuf {
-        self.config
-            .state_dir
-            .join(TEST_MAPS)
-            .join(&parts_hash(&[project.as_str()])[..32])
     }
 }

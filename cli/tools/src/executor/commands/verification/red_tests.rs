@@ -8,13 +8,15 @@ use super::super::super::Executor;
 use crate::path::WorkspacePath;
 use aiex_verification::{
     output_sanitizing::clip,
-    project_vm::PROGRESS,
     tally::{TalliedTest, Tally},
 };
 
 /// Names in one list; more are counted.
 pub(super) const NAMES_MAX: usize = 150;
 const DETAILS_BYTES_MAX: usize = 8_000;
+const PRINTED_LINES_MAX: usize = 20;
+const PRINTED_BYTES_MAX: usize = 2_000;
+const SUITE_BEGINS: &str = "Running ExUnit with seed";
 
 impl Executor {
     /// True for a test file that the request names, by its path or the end of that.
@@ -98,7 +100,7 @@ pub(super) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> Strin
             .iter()
             .filter_map(|it| output.find(it))
             .min();
-        let rest = &output[begins.or_else(|| output.rfind(PROGRESS)).unwrap_or(0)..];
+        let rest = &output[begins.or_else(|| output.rfind(SUITE_BEGINS)).unwrap_or(0)..];
         rest.split("\nFinished in ")
             .next()
             .filter(|_| begins.is_some())
@@ -116,4 +118,20 @@ pub(super) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> Strin
         Vec::from_iter(counted).join("\n")
     };
     clip(text, DETAILS_BYTES_MAX)
+}
+
+/// The last lines before the first failure, such as those of `IO.inspect`.
+pub(super) fn printed(output: &str) -> Option<String> {
+    let (before, _) = output.split_once("\n  1) ")?;
+    let lines = before
+        .lines()
+        .rev()
+        .take_while(|line| !line.starts_with(SUITE_BEGINS));
+    let lines = lines
+        .map(|line| line.trim_start_matches('.'))
+        .filter(|line| !line.is_empty());
+    let mut lines = Vec::from_iter(lines.take(PRINTED_LINES_MAX));
+    lines.reverse();
+    let text = clip(lines.join("\n"), PRINTED_BYTES_MAX);
+    (!text.is_empty()).then(|| format!("printed before the first failure:\n{text}"))
 }

@@ -6,8 +6,10 @@ use aiex_checkpoints::Overlay;
 use aiex_verification::{
     blame::{self, Blame, Inquiry, Rerun, SuiteRun, Undecided},
     obstacles::Blocked,
-    project_vm::{SEED_FIELD, Verb, VmStatus},
+    project_vm::{PROGRESS, Verb, VmStatus},
     selection::is_test,
+    suite_report::SuiteReport,
+    suite_request::SuiteRequest,
 };
 
 use super::{
@@ -32,6 +34,18 @@ impl Verifier<'_> {
         obstacle: Option<Blocked>,
         trail: &mut AccessLog,
     ) -> Result<Blame, Blocked> {
+        let is_watched = self.requested.tests.is_watched;
+        if is_watched && self.is_warm() && obstacle.is_none() && run.status.goes_on() {
+            let old = &mut self.tools.memory().old_failures;
+            // once it is repaired, it counts
+            old.retain(|test| {
+                !run.tally
+                    .0
+                    .iter()
+                    .any(|ran| ran.has_passed() && ran.is_same_test(test))
+            });
+            return Ok(blame::at_once(run, old));
+        }
         let base = &self.requested.base;
         let named = round
             .files
@@ -47,14 +61,23 @@ impl Verifier<'_> {
             changed: &within(round.project, base.paths()),
             required: &named.cloned().collect(),
             obstacle,
-            is_warm: self.is_warm(),
+            is_warm: self.is_warm() || is_watched,
             failed_warm: &self.failed_warm,
             limit: self.tools.config.policy.tests_limit(),
         };
         let mut done = Vec::new();
         loop {
             let rerun = match blame::next(&inquiry, &done) {
-                Ok(blame) => return Ok(blame),
+                Ok(blame) => {
+                    let failures = run.tally.failures().into_iter();
+                    let old = failures.filter(|test| {
+                        is_watched && blame.tests.failing_before.contains(&test.label())
+                    });
+                    let known = &mut self.tools.memory().old_failures;
+                    known.retain(|test| !run.tally.0.iter().any(|ran| ran.is_same_test(test)));
+                    known.extend(old);
+                    return Ok(blame);
+                }
                 Err(Undecided::Blocked(blocked)) => return Err(blocked),
                 Err(Undecided::Needs(rerun)) => rerun,
             };
@@ -112,45 +135,78 @@ impl Verifier<'_> {
         copy: Option<&Copy>,
         trail: &mut AccessLog,
     ) -> Result<SuiteRun, Error> {
-        let request = if self.runs_whole.get() {
-            self.test_request(project, Verb::Test, Vec::new())
-        } else if rerun.in_order {
-            let unrecorded_and_all_due = [String::new(), rerun.files.len().to_string()];
-            self.test_request(
-                project,
-                Verb::Batches,
-                [&unrecorded_and_all_due, &rerun.files[..]].concat(),
-            )
-        } else {
-            self.test_request(project, Verb::Test, rerun.files.clone())
+        let request = SuiteRequest {
+            in_order: rerun.in_order,
+            ..self.suite_request(project, &rerun.files)
         };
-        Ok(suite_run(&self.tools.run_mix(&request, copy, trail)?))
+        Ok(suite_run(&self.tools.run_mix(
+            &mix_request(project, &request),
+            copy,
+            trail,
+        )?))
     }
 
-    /// With the verdict's seed, and a time limit of its own.
-    pub(super) fn test_request<'r>(
-        &self,
-        project: &'r WorkspacePath,
-        verb: Verb,
-        mut fields: Vec<String>,
-    ) -> MixRequest<'r> {
-        fields.push(format!("{SEED_FIELD}{}", self.seed()));
-        MixRequest {
-            project,
-            environment: "test",
-            verb,
-            fields,
+    /// With the verdict's seed and arguments, and a time limit of its own.
+    pub(super) fn suite_request(&self, project: &WorkspacePath, files: &[String]) -> SuiteRequest {
+        let options = &self.requested.tests;
+        let mut files = if self.runs_whole.get() {
+            Vec::new()
+        } else {
+            files.to_vec()
+        };
+        // Mix also runs a named file that does not look like a test
+        let named = options.paths.iter().map(|(path, _)| path.to_string());
+        let odd =
+            Vec::from_iter(named.filter(|path| !is_test(path) && self.files.contains_key(path)));
+        files.extend(within(project, odd.iter()));
+        SuiteRequest {
+            files,
+            arguments: options.words(project),
+            seed: Some(self.seed()),
+            partition: self
+                .tools
+                .config
+                .variables
+                .get("MIX_TEST_PARTITION")
+                .cloned(),
             limit: self.tools.config.policy.tests_limit(),
+            ..SuiteRequest::default()
         }
     }
 }
 
+pub(super) fn mix_request<'r>(
+    project: &'r WorkspacePath,
+    request: &SuiteRequest,
+) -> MixRequest<'r> {
+    MixRequest {
+        project,
+        environment: "test",
+        verb: Verb::Suite,
+        fields: request.fields(),
+        limit: request.limit,
+    }
+}
+
 pub(super) fn suite_run(answer: &MixAnswer) -> SuiteRun {
+    let mut tally = tally(answer);
+    // which tests finish before a run breaks off is chance, and must not decide the verdict
+    if !answer.status.goes_on() && !answer.finished.timed_out {
+        let report = SuiteReport::read(&answer.text("files").unwrap_or_default());
+        tally.0.retain(|test| {
+            test.file
+                .as_ref()
+                .is_some_and(|file| report.files.contains_key(file))
+        });
+    }
+    let printed = answer.finished.combined();
+    let lines = printed.lines().filter(|line| !line.starts_with(PROGRESS));
     SuiteRun {
         status: answer.status,
         timed_out: answer.finished.timed_out,
-        output: answer.finished.combined(),
-        tally: tally(answer),
+        output: Vec::from_iter(lines).join("\n"),
+        was_slowed: answer.text("slowed").is_some(),
+        tally,
     }
 }
 

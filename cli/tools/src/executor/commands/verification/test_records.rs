@@ -2,15 +2,23 @@
 //!
 //! Maps are in the state directory, where project code cannot write.
 
-use std::{fs, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use aiex_verification::{
     beam::CompiledModule,
     inputs::Inputs,
+    kept_tests::KeptTests,
     layout::Layout,
     obstacles::Blocked,
     project_vm::{Verb, VmStatus},
     recording::Recording,
+    suite_report::FileOutcome,
+    tally::{Tally, labels},
     test_map::{PassedFile, TestMap},
 };
 
@@ -19,6 +27,7 @@ use super::{
         super::create_private,
         mix::{MixAnswer, MixRequest},
     },
+    affected_tests::FinishedRun,
     compile::COMPILE_LIMIT,
     verifier::Verifier,
 };
@@ -29,12 +38,15 @@ use crate::{
     digest::parts_hash,
 };
 
+const KEPT_TESTS: &str = "kept-tests";
+
 /// The tests of one Mix project or umbrella, after it was compiled.
 pub(super) struct Suite {
     pub(super) project: WorkspacePath,
     pub(super) layout: Layout,
     pub(super) now: Inputs,
     pub(super) map: TestMap,
+    pub(super) kept: KeptTests,
     /// What the VM has asked of the machine so far.
     pub(super) needs: String,
     modules: Vec<Arc<CompiledModule>>,
@@ -76,100 +88,176 @@ impl Verifier<'_> {
                 .check_read(&self.tools.config.project_root.join(it))
                 .is_ok()
         });
-        let (mut modules, mut machine, mut map) = Default::default();
+        let options = &self.requested.tests;
+        layout.can_record &= options.paths.is_empty();
+        let (mut modules, mut machine, mut map, mut kept) = Default::default();
         if layout.can_record {
-            let build = Root::open(
-                &self.tools.build_directory(
-                    project,
-                    self.tools
-                        .check_copy
-                        .as_ref()
-                        .map_or("test", |it| it.build_name()),
-                ),
-                false,
-            )?;
-            modules = Vec::from_iter(layout.applications.iter().flat_map(|it| {
-                self.tools
-                    .read_files()
-                    .modules(&build, it, &self.tools.config.state_dir)
-            }));
+            modules = self.modules(project, &layout, &answer)?;
             let mut variables = self.tools.passed_variables();
             variables.retain(|(name, _)| !["USER", "LOGNAME"].contains(&name.as_str()));
             machine = format!(
-                "{} {variables:?} {:?}",
+                "{} {variables:?} {:?} {:?}",
                 self.dependencies_hash(project),
-                self.tools.services()
+                self.tools.services(),
+                options.arguments
             );
-            map = TestMap::from_bytes(&fs::read(self.tools.map_file(project)).unwrap_or_default());
+            map = TestMap::from_bytes(&fs::read(self.map_file(project)).unwrap_or_default());
+            kept = KeptTests::from_bytes(&fs::read(self.kept_file(project)).unwrap_or_default());
         }
+        let mut now = Inputs::new(&modules, self.files.clone(), &layout, &machine);
+        now.base = self.base_hash();
         Ok(Suite {
             project: project.clone(),
-            now: Inputs::new(&modules, self.files.clone(), &layout, &machine),
+            now,
             layout,
             map,
+            kept,
             modules,
             machine,
             needs: answer.needs(),
         })
     }
 
-    /// Takes in a run in which each of `files` was a batch.
+    /// Those of Mix's build, with the edited ones in their place.
+    fn modules(
+        &self,
+        project: &WorkspacePath,
+        layout: &Layout,
+        answer: &MixAnswer,
+    ) -> Result<Vec<Arc<CompiledModule>>, Blocked> {
+        let tools = self.tools;
+        let name = tools
+            .check_copy
+            .as_ref()
+            .map_or("test", |copy| copy.build_name());
+        let build = Root::open(&tools.build_directory(project, name), false)?;
+        let of_application = |name: &String| {
+            tools
+                .read_files()
+                .modules(&build, name, &tools.config.state_dir)
+        };
+        let mut modules = Vec::from_iter(layout.applications.iter().flat_map(of_application));
+        for atom in &layout.edited {
+            let missing = || Blocked::new(format!("the compiled {atom} is gone"), "try again");
+            let edited =
+                CompiledModule::read(atom, &answer.edited_module(atom).ok_or_else(missing)?);
+            modules.retain(|module| module.name != edited.name);
+            modules.push(edited.into());
+        }
+        Ok(modules)
+    }
+
+    /// Takes in a recorded run. Gives the records of the files that failed, for [`Self::record_old_failures`].
     pub(super) fn record(
         &self,
         suite: &mut Suite,
-        files: &[String],
-        answer: &MixAnswer,
-        is_warm: bool,
-    ) {
-        let afterwards = Inputs::new(
-            &suite.modules,
-            self.tools.file_hashes_with(&self.requested.base),
-            &suite.layout,
-            &suite.machine,
-        );
+        finished: &FinishedRun,
+        token: &str,
+    ) -> BTreeMap<String, PassedFile> {
+        let files = self.tools.file_hashes_with(&self.requested.base);
+        let afterwards = Inputs::new(&suite.modules, files, &suite.layout, &suite.machine);
         let root = self.tools.sandbox().inside(&self.tools.shown_root(None));
-        let (mut run, mut ran, mut passed) =
-            (Recording::new(&suite.now, &root), Vec::new(), Vec::new());
-        for line in answer.text("batches").unwrap_or_default().lines() {
-            let [name, outcome, ms] = Vec::from_iter(line.split(' '))[..] else {
-                break;
-            };
-            let Some(used) = answer.text(&format!("used.{name}")) else {
-                break;
-            };
-            let Some(file) = name.parse().ok().and_then(|it: usize| files.get(it)) else {
-                run.startup(&used);
-                continue;
-            };
-            let path = suite.project.child(file).to_string();
-            let own = run.file(&path, &used);
-            if outcome == "passed" && !answer.finished.broke_rules {
-                passed.extend(PassedFile::new(
-                    &path,
-                    own,
-                    &run,
-                    ms.parse().unwrap_or(0),
-                    [&suite.now, &afterwards],
-                ));
+        let path_of = |file: &String| suite.project.child(file).to_string();
+        let answer = &finished.answer;
+        let run = Recording::read(&suite.now, &root, |name| answer.text(name));
+        let mut passed = Vec::new();
+        let mut failed = BTreeMap::new();
+        if let Some(mut run) = run.filter(|_| !answer.finished.broke_rules) {
+            run.add_unread(|path| suite.layout.is_data(path), &suite.map.read_files());
+            let mut compiled = BTreeMap::new();
+            for (file, outcome) in &finished.report.files {
+                let (FileOutcome::Passed { duration_ms } | FileOutcome::Failed { duration_ms }) =
+                    *outcome
+                else {
+                    continue;
+                };
+                let path = path_of(file);
+                if !run.compiled.contains_key(&path) {
+                    run.files
+                        .entry(path.clone())
+                        .or_default()
+                        .own
+                        .extend(suite.kept.inputs(&path));
+                }
+                let Some(record) =
+                    PassedFile::new(&path, &run, duration_ms, [&suite.now, &afterwards])
+                else {
+                    continue;
+                };
+                compiled.extend(run.compiled.remove_entry(&path));
+                if matches!(outcome, FileOutcome::Passed { .. }) {
+                    passed.push(record);
+                } else {
+                    failed.insert(file.clone(), record);
+                }
             }
-            ran.push(path);
+            // a copy has a build of its own
+            if !compiled.is_empty() && self.tools.check_copy.is_none() {
+                suite.kept.update(token, &run.common, compiled, &suite.now);
+                save(&self.kept_file(&suite.project), &suite.kept.to_bytes());
+            }
         }
-        suite.map.update(&ran, passed, &suite.now, is_warm);
+        let ran = finished
+            .report
+            .files
+            .iter()
+            .filter(|(_, outcome)| **outcome != FileOutcome::LeftOut);
+        let red = aiex_verification::tally::files_of(&finished.run.tally.failures());
+        let ran = Vec::from_iter(ran.map(|(file, _)| file).chain(&red).map(path_of));
+        suite.map.update(&ran, passed, &suite.now, self.is_warm());
         self.save_map(suite);
+        failed
     }
 
-    /// After these files failed in a run that was not recorded.
-    pub(super) fn drop_records(&self, suite: &mut Suite, files: &[String]) {
-        let paths = Vec::from_iter(files.iter().map(|it| suite.project.child(it).to_string()));
-        suite.map.update(&paths, Vec::new(), &suite.now, false);
-        self.save_map(suite);
+    /// A file whose failures are all `old` need not run again against this base.
+    pub(super) fn record_old_failures(
+        &self,
+        suite: &mut Suite,
+        failed: BTreeMap<String, PassedFile>,
+        ran: &Tally,
+        old: &[String],
+    ) {
+        let records = Vec::from_iter(failed.into_iter().filter_map(|(file, record)| {
+            let own = Tally(
+                ran.0
+                    .iter()
+                    .filter(|test| test.file.as_ref() == Some(&file))
+                    .cloned()
+                    .collect(),
+            );
+            let failures = own.failures();
+            let names = labels(&failures);
+            // a file that is left out stands for one passing test, against those that crash
+            let crashed = failures.iter().filter(|test| test.has_crashed()).count();
+            let are_old = !names.is_empty() && names.iter().all(|name| old.contains(name));
+            (are_old && own.passed() > crashed).then(|| record.with_old_failures(names))
+        }));
+        if !records.is_empty() {
+            suite.map.update(&[], records, &suite.now, self.is_warm());
+            self.save_map(suite);
+        }
+    }
+
+    pub(super) fn map_file(&self, project: &WorkspacePath) -> PathBuf {
+        let usual = self.tools.config.state_dir.join(TEST_MAPS);
+        self.requested
+            .tests
+            .maps
+            .as_ref()
+            .unwrap_or(&usual)
+            .join(file_name(project))
+    }
+
+    fn kept_file(&self, project: &WorkspacePath) -> PathBuf {
+        self.tools
+            .config
+            .state_dir
+            .join(KEPT_TESTS)
+            .join(file_name(project))
     }
 
     fn save_map(&self, suite: &Suite) {
-        create_private(&self.tools.config.state_dir.join(TEST_MAPS)).ok();
-        if let Err(error) = fs::write(self.tools.map_file(&suite.project), suite.map.to_bytes()) {
-            tracing::warn!(%error, "could not save the test map; these tests will run again");
-        }
+        save(&self.map_file(&suite.project), &suite.map.to_bytes());
         self.tools.worktrees().share_maps();
     }
 
@@ -208,5 +296,24 @@ impl Verifier<'_> {
         let hash = hasher.finalize().to_string();
         fs::write(kept, key + &hash).ok();
         hash
+    }
+}
+
+fn file_name(project: &WorkspacePath) -> String {
+    parts_hash(&[project.as_str()])[..32].to_owned()
+}
+
+/// By a rename, which follows no link: a directory that the person names may lie in the project.
+fn save(file: &Path, bytes: &[u8]) {
+    let directory = file.parent().unwrap_or(file);
+    if !directory.exists() {
+        create_private(directory).ok();
+    }
+    let saved = tempfile::NamedTempFile::new_in(directory).and_then(|mut new| {
+        std::io::Write::write_all(&mut new, bytes)?;
+        Ok(new.into_temp_path().persist(file)?)
+    });
+    if let Err(error) = saved {
+        tracing::warn!(%error, "could not save the test map; these tests will run again");
     }
 }

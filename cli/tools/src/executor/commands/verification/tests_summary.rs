@@ -13,11 +13,12 @@ use aiex_verification::{
     output_sanitizing::clip,
     selection::TestSelection,
     step,
+    suite_report::SuiteReport,
     tally::{Tally, counted, files_of},
 };
 
 use super::red_tests::{self, NAMES_MAX};
-use crate::{VerdictStep, WorkspacePath, clock::Stopwatch};
+use crate::{TestOptions, VerdictStep, WorkspacePath, clock::Stopwatch};
 
 const DETAIL_BYTES_MAX: usize = 40 << 10;
 
@@ -31,6 +32,7 @@ pub(super) struct TestsSummary {
     /// What a failed run asked of the machine in vain.
     pub(super) obstacle: Option<Blocked>,
     lacks_base: bool,
+    options: TestOptions,
     stopwatch: Stopwatch,
     /// The last one is being tested.
     projects: Vec<ProjectTests>,
@@ -43,11 +45,19 @@ struct ProjectTests {
     prefix: String,
     files: TestFiles,
     ran: Tally,
+    /// What the person gave to `mix test`, quoted for a shell.
+    words: Vec<String>,
+    /// Files that Mix did not run.
+    left_out: usize,
+    why_all: Option<String>,
+    /// Of files that did not run again.
+    old_failures: Vec<String>,
 }
 
 impl TestsSummary {
-    pub(super) fn new(stopwatch: Stopwatch, lacks_base: bool) -> Self {
+    pub(super) fn new(stopwatch: Stopwatch, lacks_base: bool, options: TestOptions) -> Self {
         Self {
+            options,
             withheld: BTreeSet::new(),
             obstacle: None,
             lacks_base,
@@ -81,12 +91,36 @@ impl TestsSummary {
             prefix,
             files,
             ran: Tally::default(),
+            words: self
+                .options
+                .words(project)
+                .iter()
+                .map(|word| shell_word(word))
+                .collect(),
+            left_out: 0,
+            why_all: selection.why_all.clone(),
+            old_failures: selection.old_failures.clone(),
         });
     }
 
-    pub(super) fn add(&mut self, ran: &Tally, files: usize) {
+    pub(super) fn add(&mut self, ran: &Tally, report: &SuiteReport) {
+        self.remarks
+            .extend(report.unrecorded_by.iter().map(|option| {
+                format!("a run with {option} is not recorded, so no file is left out next time")
+            }));
         if let Some(project) = self.projects.last_mut() {
-            project.files.ran += files;
+            project.left_out += report.left_out();
+            let files = &mut project.files;
+            files.ran += report.files.len() - report.left_out();
+            // a threshold, or a file that needs another one, has all of them run
+            if files.ran >= files.total {
+                *files = TestFiles {
+                    total: files.ran,
+                    ran: files.ran,
+                    ..TestFiles::default()
+                };
+                project.old_failures.clear();
+            }
             project.ran.0.extend_from_slice(&ran.0);
         }
     }
@@ -106,7 +140,12 @@ impl TestsSummary {
         let mut new = ran.failures();
         new.retain(|test| !blame.tests.failing_before.contains(&test.label()));
         let repeat = new.first().and_then(|test| test.seed).map(|seed| {
-            let files = Vec::from_iter(files_of(&new).iter().map(|file| shell_word(file)));
+            let files = Vec::from_iter(
+                files_of(&new)
+                    .iter()
+                    .chain(&self.options.arguments)
+                    .map(|file| shell_word(file)),
+            );
             format!("to repeat: mix test {} --seed {seed}", files.join(" "))
         });
         let prefix = self.projects.last().map_or("", |project| &project.prefix);
@@ -130,6 +169,7 @@ impl TestsSummary {
     pub(super) fn leave_none_out(&mut self) {
         if let Some(project) = self.projects.last_mut() {
             project.files.unaffected = 0;
+            project.old_failures.clear();
         }
     }
 
@@ -158,9 +198,9 @@ impl TestsSummary {
                 unaffected,
                 ..
             } = project.files;
-            let rest = match total - done - unaffected {
+            let rest = match total.saturating_sub(done + unaffected + project.left_out) {
                 0 => String::new(),
-                rest => format!("; stopped with {rest} left to run"),
+                rest => format!("; {rest} more did not run"),
             };
             if ran.failures().is_empty() {
                 format!(
@@ -178,7 +218,13 @@ impl TestsSummary {
         }));
         told.append(&mut self.remarks);
         told.extend(self.withheld_line());
-        told.push(red_tests::details(ran, &self.tests, output));
+        told.extend(self.projects.iter().flat_map(ProjectTests::remarks));
+        if self.options.echo.is_none() {
+            told.push(red_tests::details(ran, &self.tests, output));
+            told.extend(red_tests::printed(output));
+        } else if ran.failures().is_empty() {
+            told.push("the output of mix test is above".to_owned());
+        }
         self.concluded(StepStatus::Failed, &told)
     }
 
@@ -215,6 +261,7 @@ impl TestsSummary {
             .map(|it| it.0)
             .collect();
         let mut told = vec![parts.join("; ")];
+        told.extend(self.projects.iter().flat_map(ProjectTests::remarks));
         told.append(&mut self.remarks);
         told.extend(red_tests::names(&self.tests));
         told.extend(red_tests::listed(
@@ -243,6 +290,11 @@ impl TestsSummary {
     /// The names of tests are not cut as other details are.
     fn concluded(&mut self, status: StepStatus, lines: &[String]) -> VerdictStep {
         let mut tests = std::mem::take(&mut self.tests);
+        tests.failing_before.extend(
+            self.projects
+                .iter()
+                .flat_map(|project| project.old_failures.clone()),
+        );
         let TestStandings {
             newly_failing,
             new_and_failing,
@@ -277,6 +329,30 @@ impl TestsSummary {
 }
 
 impl ProjectTests {
+    fn remarks(&self) -> impl Iterator<Item = String> {
+        let old = self.old_failures.len();
+        let words = self.words.join(" ");
+        let left_out = counted(self.left_out, "file");
+        let remarks = [
+            self.why_all
+                .as_ref()
+                .map(|why| format!("all files run: {why}")),
+            (!words.is_empty()).then(|| format!("this verdict is only about: mix test {words}")),
+            (self.left_out > 0)
+                .then(|| format!("not the whole suite: mix test left out {left_out}")),
+            (old > 0).then(|| {
+                format!(
+                    "{} named earlier did not run again",
+                    counted(old, "old failure")
+                )
+            }),
+        ];
+        remarks
+            .into_iter()
+            .flatten()
+            .map(|remark| format!("{}{remark}", self.prefix))
+    }
+
     fn line(&self) -> String {
         format!(
             "{}{} in {} of {}",
@@ -291,7 +367,7 @@ impl ProjectTests {
 fn shell_word(text: &str) -> String {
     if text
         .chars()
-        .all(|letter| letter.is_alphanumeric() || "_-./".contains(letter))
+        .all(|letter| letter.is_alphanumeric() || "_-./:=".contains(letter))
     {
         text.to_owned()
     } else {

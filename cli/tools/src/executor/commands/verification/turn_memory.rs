@@ -13,6 +13,8 @@ use aiex_verification::blame::SuiteRun;
 pub(in crate::executor) struct TurnMemory {
     /// Runs in trees of a base, each under a hash of that tree and of all else that it ran with.
     pub(super) base_runs: BTreeMap<String, SuiteRun>,
+    /// Under `--watch`: failures that the base was seen to have.
+    pub(super) old_failures: Vec<aiex_verification::tally::TalliedTest>,
     /// A worker's base, with its store.
     pub(in crate::executor) sent_tree:
         Option<(aiex_checkpoints::Config, aiex_checkpoints::ObjectId)>,

@@ -1,6 +1,10 @@
 //! What has passed on the files as they are now, and need not run again.
 
-use super::super::super::Executor;
+use std::collections::BTreeSet;
+
+use aiex_verification::{blame::SuiteRun, project_vm::VmStatus};
+
+use super::{super::super::Executor, affected_tests::FinishedRun};
 use crate::{
     Verdict,
     build_seed::signature,
@@ -8,12 +12,61 @@ use crate::{
     walk::{WalkFilter, walk},
 };
 
-/// Each with the signature that the tree had when it began. A command forgets both: it may have changed a database.
+/// Each with the signature that the tree had when it began. A command forgets them: it may have changed a database.
 #[derive(Debug, Default)]
 pub(in crate::executor) struct VerifiedBytes {
     verdict: Option<(String, Vec<String>, Verdict)>,
     /// All tests, in a new VM.
     pub(in crate::executor) suite: Option<String>,
+    last_run: Option<PassedRun>,
+}
+
+#[derive(Debug)]
+struct PassedRun {
+    tree: String,
+    project: WorkspacePath,
+    run: SuiteRun,
+}
+
+impl VerifiedBytes {
+    pub(super) fn keep_run(
+        &mut self,
+        tree: Option<String>,
+        project: &WorkspacePath,
+        finished: &FinishedRun,
+    ) {
+        let has_passed = finished.run.status == VmStatus::Ok;
+        self.last_run = tree.filter(|_| has_passed).map(|tree| PassedRun {
+            tree,
+            project: project.clone(),
+            run: finished.run.clone(),
+        });
+    }
+
+    /// The verdict's run of these files, with only their tests. Given once: who asks again wants another run.
+    pub(super) fn take_run(
+        &mut self,
+        tree: &str,
+        project: &WorkspacePath,
+        files: &[String],
+    ) -> Option<SuiteRun> {
+        let mut run = self
+            .last_run
+            .take()
+            .filter(|last| last.tree == tree && last.project == *project)?
+            .run;
+        run.tally
+            .0
+            .retain(|test| test.file.as_ref().is_some_and(|file| files.contains(file)));
+        let passed = BTreeSet::from_iter(
+            run.tally
+                .0
+                .iter()
+                .filter(|test| test.has_passed())
+                .flat_map(|test| &test.file),
+        );
+        (!files.is_empty() && passed.len() == files.len()).then_some(run)
+    }
 }
 
 impl Executor {

@@ -68,6 +68,7 @@ impl<'v> Verifier<'v> {
             step.status == StepStatus::Failed && !["format", MIGRATIONS_STEP].contains(&&*step.name)
         };
         if verdict.warm
+            && !self.requested.tests.is_watched
             && blocked.as_ref().map_or_else(
                 || verdict.steps.iter().any(is_doubtful),
                 |blocked| !blocked.is_late,
@@ -163,6 +164,27 @@ impl<'v> Verifier<'v> {
     /// A failure is then not final: a new VM has to show it first.
     pub(super) fn is_warm(&self) -> bool {
         self.is_warm.get() == Some(true)
+    }
+
+    /// A warm VM may then compile only the edited files, and take test files as they were compiled before.
+    pub(super) fn may_be_quick(&self) -> bool {
+        self.requested.claim.is_empty()
+            && (self.purpose() == VerdictPurpose::Edit || self.requested.tests.is_watched)
+    }
+
+    /// Names all that decides whether a failure is old.
+    pub(super) fn base_hash(&self) -> u64 {
+        let base = &self.requested.base;
+        let trees = Vec::from_iter(base.trees().map(|tree| self.hash_of(tree)));
+        let is_lenient = self.purpose() == VerdictPurpose::Refactoring;
+        hash(
+            format!(
+                "{trees:?} {} {} {is_lenient}",
+                base.sides.len(),
+                base.is_whole
+            )
+            .as_bytes(),
+        )
     }
 
     pub(super) const fn lacks_base(&self) -> bool {

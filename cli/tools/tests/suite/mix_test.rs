@@ -1,0 +1,155 @@
+//! A verdict runs the project's own `mix test`: its concurrency, formatters, aliases and options.
+
+use crate::project::{Project, steps};
+use crate::test_map::{change, change_with, make_async, put_test, shop};
+use aiex_tools::{BaseTree, FileChange, Requested, TestOptions, Verdict, VerdictPurpose};
+
+const LIB: &str = "lib/shop.ex";
+
+#[track_caller]
+fn check(verdict: &Verdict, status: &str, words: &str) {
+    assert!(
+        steps(verdict).ends_with(status) && verdict.steps[3].detail.contains(words),
+        "{verdict:?}"
+    );
+}
+
+fn configure(project: &Project, options: &str) {
+    project.put(
+        "mix.exs",
+        &project
+            .text("mix.exs")
+            .replace("app: :shop", &format!("{options}, app: :shop")),
+    );
+}
+
+#[test]
+fn async_files_meet_and_the_projects_formatter_stays_on_every_elixir() {
+    let project = shop(None, &[("a", "Meeting.join()"), ("b", "Meeting.join()")]);
+    make_async(&project, "a");
+    make_async(&project, "b");
+    project.put(
+        "test/test_helper.exs",
+        r#"defmodule Meeting do
+  def join, do: GenServer.call(Meeting, :join, 30_000)
+  def init(_), do: {:ok, nil}
+  def handle_call(:join, from, nil), do: {:noreply, from}
+  def handle_call(:join, _, first), do: {:reply, GenServer.reply(first, :ok), nil}
+  def handle_cast({:suite_finished, _}, _), do: {:noreply, File.write!("runs", "report", [:append])}
+  def handle_cast(_, state), do: {:noreply, state}
+end
+GenServer.start_link(Meeting, nil, name: Meeting)
+ExUnit.start(formatters: [Meeting], max_cases: 2)"#,
+    );
+    let (verdict, ran) = change(&project, LIB, "other1", "other2");
+    check(&verdict, "passed", "all files run: ");
+    assert_eq!(ran, "a b report");
+}
+
+#[test]
+fn a_server_and_a_hot_loop_count_for_the_files_beside_them() {
+    let project = shop(
+        None,
+        &[
+            ("hot", "Loop.down(200_000_000)"),
+            ("server", "Agent.get(Kept, fn _ -> Shop.in_process() end)"),
+            ("plain", "Shop.other()"),
+        ],
+    );
+    project.put(
+        "lib/loop.ex",
+        "defmodule Loop do\ndef down(0), do: :end1\ndef down(n), do: down(n - 1)\nend\n",
+    );
+    project.put(
+        "test/test_helper.exs",
+        "Agent.start_link(fn -> 0 end, name: Kept)\nExUnit.start()",
+    );
+    for name in ["hot", "server", "plain"] {
+        make_async(&project, name);
+    }
+    change(&project, LIB, "unused1", "unused2");
+    assert_eq!(change(&project, LIB, "other1", "other2").1, "plain");
+    assert!(
+        change(&project, LIB, "process1", "process2")
+            .1
+            .contains("server")
+    );
+    assert!(
+        change(&project, "lib/loop.ex", "end1", "end2")
+            .1
+            .contains("hot")
+    );
+}
+
+#[test]
+fn options_are_passed_on_and_their_run_stands_for_no_other() {
+    let body = ":ok end; @tag :slow; test \"b\" do IO.puts(\"seen\"); assert Shop.rate() == 7";
+    let project = shop(None, &[("a", body), ("b", body)]);
+    let options = TestOptions {
+        arguments: vec!["--exclude".into(), "slow".into()],
+        ..TestOptions::default()
+    };
+    let (verdict, _) = change_with(&project, options, LIB, "@rate 7", "@rate 8");
+    check(&verdict, "passed", "only about: mix test --exclude slow");
+    project.put(LIB, &project.text(LIB).replace("@rate 8", "@rate 7"));
+    let (verdict, _) = change(&project, LIB, "@rate 7", "@rate 8");
+    check(&verdict, "failed", "newly failing (2)");
+    check(&verdict, "failed", "the first failure:\nseen");
+}
+
+#[test]
+fn a_threshold_in_the_alias_counts() {
+    let project = shop(None, &[("a", "Shop.rate()"), ("b", "Shop.at_start()")]);
+    project.put(
+        LIB,
+        "defmodule Shop do\ndef rate, do: Enum.sum([7])\ndef at_start, do: self()\n# more\nend\n",
+    );
+    configure(&project, "aliases: [test: \"test --cover\"]");
+    check(&change(&project, LIB, "7", "8").0, "passed", "--cover");
+    check(
+        &change(&project, LIB, "# more", "def new, do: self()").0,
+        "failed",
+        "threshold",
+    );
+}
+
+#[test]
+fn a_deprecation_counts_where_warnings_are_errors() {
+    let project = shop(None, &[("a", "Shop.rate()")]);
+    configure(&project, "aliases: [test: \"test --warnings-as-errors\"]");
+    check(&change(&project, LIB, "other1", "other2").0, "passed", "");
+    check(
+        &change(&project, LIB, "def rate", "@deprecated \"no\"\ndef rate").0,
+        "failed",
+        "deprecated",
+    );
+}
+
+#[test]
+fn an_old_failure_runs_again_only_when_its_file_is_affected() {
+    let project = shop(None, &[]);
+    put_test(
+        &project,
+        "old",
+        "assert Shop.rate() == 7 end; test \"b\" do flunk()",
+    );
+    let before = project.text(LIB);
+    let verify = |old, new| {
+        project.put(LIB, &before.replace(old, new));
+        let base = BaseTree::before(&[FileChange {
+            path: LIB.into(),
+            before: Some(before.clone()),
+            after: Some(project.text(LIB)),
+        }]);
+        project
+            .executor
+            .verify_changes(&Requested::new(VerdictPurpose::Request, base))
+            .unwrap()
+    };
+    check(&verify("other1", "other2"), "passed", "not counted");
+    let verdict = verify("other1", "other3");
+    check(&verdict, "passed", "1 old failure named earlier");
+    let tests = verdict.steps[3].tests.as_ref().unwrap();
+    assert_eq!((tests.files.ran, tests.failing_before.len()), (0, 1));
+    check(&verify("@rate 7", "@rate 8"), "failed", "newly failing (1)");
+}

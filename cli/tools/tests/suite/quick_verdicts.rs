@@ -1,0 +1,87 @@
+//! What a warm VM compiles again. Each module here notes its compilation in the file `runs`.
+
+use crate::project::Project;
+use crate::test_map::change_with;
+use aiex_tools::TestOptions;
+
+const LIB: &str = "lib/rates.ex";
+const RATES: &str = "defmodule Rates do
+defstruct size: :size1
+def body, do: :body1
+def early, do: inner()
+defp inner, do: :early1
+defmacro word, do: :word1
+# more
+end
+";
+const NOTE: &str = r#"defmodule Note do
+defmacro __using__(name), do: File.write!("runs", name <> " ", [:append])
+end
+"#;
+const USER: &str = r#"defmodule User do
+use Note, "mix"
+@early Rates.early()
+def all, do: [@early, %Rates{}.size]
+end
+"#;
+const TEST: &str = r#"defmodule RatesTest do
+use ExUnit.Case, async: true
+use Note, "test"
+require Rates
+test "all", do: assert([Rates.body(), Rates.word() | User.all()] == ~w(body1 word1 early1 size1)a)
+end
+"#;
+
+/// Gives whether the verdict failed, and what was compiled.
+fn save(project: &Project, path: &str, old: &str, new: &str) -> (bool, String) {
+    let watched = TestOptions {
+        is_watched: true,
+        ..TestOptions::default()
+    };
+    let (verdict, compiled) = change_with(project, watched, path, old, new);
+    assert!(verdict.warm || old.is_empty(), "{new}: {verdict:?}");
+    (verdict.has_failed(), compiled)
+}
+
+#[test]
+fn only_what_can_have_seen_an_edit_is_compiled() {
+    let project = crate::test_map::shop(None, &[]);
+    let test = "test/rates_test.exs";
+    for (path, text) in [
+        (LIB, RATES),
+        ("lib/note.ex", NOTE),
+        ("lib/user.ex", USER),
+        (test, TEST),
+    ] {
+        project.put(path, text);
+    }
+    assert_eq!(
+        save(&project, LIB, "", "# new\n"),
+        (false, "mix test".into())
+    );
+    for (path, old, new, fails, compiled) in [
+        (LIB, ":body1", ":body2", true, ""),
+        (LIB, ":body2", "missing()", true, ""),
+        (LIB, "missing()", "hd([:body1])", false, ""),
+        (LIB, "early1", "early2", true, "mix"),
+        (LIB, "early2", "early1", false, "mix"),
+        (LIB, "word1", "word2", true, "mix test"),
+        (LIB, "word2", "word1", false, "mix"),
+        (LIB, "size1", "size2", true, "mix test"),
+        (LIB, "size2", "size1", false, "mix"),
+        (
+            test,
+            "require Rates",
+            "require Rates\nDate.utc_today()",
+            false,
+            "test",
+        ),
+        (LIB, ":body1", ":body3", true, "test"),
+    ] {
+        assert_eq!(
+            save(&project, path, old, new),
+            (fails, compiled.into()),
+            "{new}"
+        );
+    }
+}

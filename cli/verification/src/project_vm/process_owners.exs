@@ -1,0 +1,68 @@
+# Says for which parts of a concurrent run a process has worked. A part is `{:load | :run, file}`.
+#
+# 1. The process that loads a file or runs a module belongs to that part, with all that it spawns.
+# 2. Any other process, or one that outlives its part, counts for every part during its life.
+#
+# Times are monotonic; the atom `:never` compares as later than any.
+defmodule Aiex.ProcessOwners do
+  @moduledoc false
+
+  defstruct spans: %{}, spawns: %{}, exits: %{}
+
+  def open(owners, pid, part, time) do
+    span = %{part: part, from: time, to: :never}
+    %{owners | spans: Map.update(owners.spans, pid, [span], &[span | &1])}
+  end
+
+  def close(owners, pid, part, time) do
+    spans =
+      for span <- Map.get(owners.spans, pid, []),
+          do: if(span.part == part, do: %{span | to: min(span.to, time)}, else: span)
+
+    put_in(owners.spans[pid], spans)
+  end
+
+  # For the next stage: a run that nears its time limit ends one in the middle of its parts.
+  def still_open(owners) do
+    open = for {pid, spans} <- owners.spans, span <- spans, span.to == :never, do: {pid, span}
+    %__MODULE__{spans: Enum.group_by(open, &elem(&1, 0), &elem(&1, 1))}
+  end
+
+  def spawned(owners, pid, parent, time), do: put_in(owners.spawns[pid], {parent, time})
+  def exited(owners, pid, time), do: put_in(owners.exits[pid], time)
+  def idle?(owners), do: Enum.all?(spans(owners), &(&1.to != :never))
+  def parts(owners), do: owners |> spans() |> parts_of()
+
+  # `{:since, time}` stands for processes that were not watched from then on.
+  def parts(owners, {:since, time}), do: during(owners, time, :never)
+
+  def parts(owners, pid) do
+    case {Map.get(owners.spans, pid) || inherited(owners, pid), owners.spawns[pid]} do
+      {[_ | _] = spans, _} -> parts_of(spans)
+      {[], {_parent, born}} -> during(owners, born, died(owners, pid))
+      {[], nil} -> parts(owners)
+    end
+  end
+
+  defp inherited(owners, pid) do
+    case owners.spawns[pid] do
+      {parent, born} ->
+        spans = Map.get(owners.spans, parent) || inherited(owners, parent)
+        Enum.filter(spans, &(&1.from <= born and ends_within?(&1, died(owners, pid))))
+
+      nil ->
+        []
+    end
+  end
+
+  # The type checker's process for a module waits until all files are loaded.
+  defp ends_within?(%{part: {:load, _}}, died), do: died != :never
+  defp ends_within?(span, died), do: died != :never and died <= span.to
+
+  defp during(owners, from, to),
+    do: owners |> spans() |> Enum.filter(&(&1.from <= to and from <= &1.to)) |> parts_of()
+
+  defp died(owners, pid), do: Map.get(owners.exits, pid, :never)
+  defp spans(owners), do: owners.spans |> Map.values() |> Enum.concat()
+  defp parts_of(spans), do: spans |> Enum.map(& &1.part) |> :lists.usort()
+end
