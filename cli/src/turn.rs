@@ -9,6 +9,12 @@ mod preparation;
 mod step_lines;
 mod stop_hooks;
 mod terminal;
+fn through_restarts(client: &aiex_client::Client) -> aiex_client::Client {
+    client
+        .retrying_for(RESTART_PATIENCE)
+        .unless_quorum_is_lost()
+}
+
 #[cfg(test)]
 mod tests;
 mod view;
@@ -175,7 +181,7 @@ fn run_one(
     )?;
     to_end(async move {
         let client = invocation.interrupt.or(prepared.route.connect()).await?;
-        let patient = client.retrying_for(RESTART_PATIENCE);
+        let patient = through_restarts(&client);
         let workspace_id = invocation
             .interrupt
             .or(prepared.send_sources_for(&patient, &order.task))

@@ -95,6 +95,12 @@ fn a_lost_shard_costs_only_its_sessions_and_comes_back_from_its_survivor() -> Re
 fn nothing_passes_for_whole(world: &World, blocked: &str, lost: &[String]) -> Result<()> {
     let remedy = format!("start {}", lost.join(" or "));
     refused(world, &format!("show session {blocked}"), &remedy)?;
+    // the client knows such a refusal by these words
+    refused(
+        world,
+        &format!("ask --session {blocked} hello"),
+        " has no quorum: ",
+    )?;
     refused(
         world,
         "erase sessions --user admin --reason left --yes",

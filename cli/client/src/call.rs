@@ -20,6 +20,9 @@ const RETRY_BASE_MS: u64 = 100;
 /// Longest delay between tries.
 const RETRY_DELAY_MS_MAX: u64 = 2_000;
 
+/// Its code is `unavailable`, as that of a restart is.
+const NO_QUORUM: &str = " has no quorum: ";
+
 /// Longest wait that a node can ask for.
 const RETRY_AFTER_MS_MAX: u64 = 10_000;
 
@@ -138,6 +141,7 @@ impl Client {
                 Err(failed)
                     if failed.error.retryable
                         && mode != CallMode::Once
+                        && (self.waits_for_quorum || !failed.error.message.contains(NO_QUORUM))
                         && (began.elapsed() < self.patience && failed.retry_after_ms.is_none()
                             || backoff.attempts() + 1 < ATTEMPTS_MAX
                                 && (!failed.is_refusal || self.retries().withdraw())) =>

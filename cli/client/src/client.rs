@@ -94,6 +94,7 @@ pub struct Client {
     inner: Arc<ClientState>,
     /// See [`Client::retrying_for`].
     pub(crate) patience: Duration,
+    pub(crate) waits_for_quorum: bool,
     pub(crate) is_for_running_turn: bool,
 }
 
@@ -145,6 +146,7 @@ impl Client {
         });
         let client = Self {
             patience: Duration::ZERO,
+            waits_for_quorum: true,
             is_for_running_turn: false,
             inner: Arc::new(ClientState {
                 token,
@@ -166,6 +168,13 @@ impl Client {
             patience,
             ..self.clone()
         }
+    }
+
+    /// Does not wait out a shard that is known to have no quorum: a person should hear at once which nodes to start.
+    #[must_use]
+    pub const fn unless_quorum_is_lost(mut self) -> Self {
+        self.waits_for_quorum = false;
+        self
     }
 
     /// The same connection for calls that a running turn needs, which an overloaded node refuses last.

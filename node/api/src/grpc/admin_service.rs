@@ -39,6 +39,9 @@ impl Admin for AdminService {
         let permit = permit(&request, ClusterBackup)?;
         tracing::info!(user = permit.principal().user, "backup started");
         let wanted = request.into_inner();
+        if wanted.allow_incomplete {
+            audit::describe(|record| record.add(json!({"allow_incomplete": true})));
+        }
         let (pieces, ready) = mpsc::channel(PIECES_WAITING);
         let (done, ended) = oneshot::channel();
         let services = Arc::clone(&self.services);

@@ -205,7 +205,10 @@ impl Cluster for ClusterService {
             .map(|node| self.node(node))
             .collect::<Result<_, _>>()?;
         let names = Vec::from_iter(lost.iter().map(ToString::to_string));
-        audit::about(&names.join(","), json!({"confirmed": wanted.confirmed}));
+        audit::about(
+            &names.join(","),
+            json!({"operation": "restore_quorum", "confirmed": wanted.confirmed}),
+        );
         let cluster = &self.services.coordinator;
         let survivors = if wanted.confirmed {
             cluster.restore_quorum(&lost)

@@ -102,7 +102,7 @@ pub(super) async fn list(viewer: &Viewer, url: &PageUrl) -> Fetched<ConsolePage>
             }
         }
         @if inbox.is_partial {
-            p.card { "Not every waiting session was checked. For all of them, run " code { "aiex list approvals" } "." }
+            p.card { "Not every waiting session was checked. For all on the available shards, run " code { "aiex list approvals" } "." }
         } @else if inbox.calls.is_empty() {
             p.card { "No approvals are pending. A tool call appears here as soon as it needs your approval." }
         }
