@@ -109,7 +109,7 @@ async fn verify(
             return Ok(report.exit());
         }
         output.progress("waiting for changes; Ctrl-C stops");
-        saves.next(&host.executor, root).await?;
+        saves.next(&host.executor, root, output).await?;
     }
 }
 

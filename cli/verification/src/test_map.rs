@@ -154,7 +154,7 @@ impl TestMap {
                         records
                             .iter()
                             .map(why)
-                            .min_by_key(|it| (it.shared.is_some(), it.changed.len()))
+                            .min_by_key(|why| (why.shared.is_some(), why.changed.len()))
                             .unwrap_or_default(),
                     )
                 })

@@ -27,10 +27,15 @@ impl Saves {
         &mut self,
         executor: &Arc<Executor>,
         root: &Path,
+        output: &crate::output::Output,
     ) -> Result<(), Error> {
         let watch = TreeWatch::new(root, self.files.keys());
         if self.is_outdated_by(executor.file_hashes()) {
             return Ok(());
+        }
+        if !self.during_last.is_empty() {
+            let names = aiex_checkpoints::named(&Vec::from_iter(&self.during_last));
+            output.warn(&format!("{names} changed again while the tests ran, and was not verified; if they write it, add it to .gitignore"));
         }
         let executor = Arc::clone(executor);
         let known = self.files.clone();

@@ -38,9 +38,11 @@ defmodule Aiex.Suite do
   # For an Elixir whose private functions are not the known ones.
   defp plain(request) do
     status = TestRun.run(request.arguments, request.results)
-    hooks = :elixir_config.get(:at_exit)
+    hooks = :elixir_config.get_and_put(:at_exit, [])
     lines = for file <- request.files, do: ["ran\t0\t", Path.relative_to_cwd(file), ?\n]
-    if status != :failed, do: File.write!(Path.join(request.results, "files"), lines)
+    # this run stops at the first application with a failure
+    whole? = status == :ok or (status == :tests_failed and not Mix.Project.umbrella?())
+    if whole?, do: File.write!(Path.join(request.results, "files"), lines)
 
     if status == :ok and TestRun.in_process(fn -> exit_code(hooks, 0, 1) end) != 0,
       do: :failed,

@@ -132,7 +132,7 @@ fn in_a_turn<'s>(checkout: &Checkout, mutant: DrawnMutant<'s>) -> Result<Tried<'
         has_passed_warm: of_mutant.warm
             && !of_mutant.has_failed()
             && of_mutant.unfinished().is_none(),
-        seconds: verdicts.iter().map(|it| it.1).sum(),
+        seconds: verdicts.iter().map(|(_, seconds)| seconds).sum(),
         verdict: verdicts.pop().context("no verdict")?.0,
         mutant,
     })

@@ -314,8 +314,8 @@ impl Verifier<'_> {
         TestSelection {
             why_all,
             old_failures: old_failures.into_values().flatten().collect(),
-            ..select(&outdated, &self.changes, &due, may_defer, |it| {
-                self.tools.text_or_empty(it)
+            ..select(&outdated, &self.changes, &due, may_defer, |path| {
+                self.tools.text_or_empty(path)
             })
         }
     }

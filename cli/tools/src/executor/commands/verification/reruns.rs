@@ -35,6 +35,14 @@ impl Verifier<'_> {
         trail: &mut AccessLog,
     ) -> Result<Blame, Blocked> {
         let is_watched = self.requested.tests.is_watched;
+        if is_watched {
+            let base = self.base_hash();
+            let mut memory = self.tools.memory();
+            // what was old on another branch may be new here
+            if std::mem::replace(&mut memory.watched_base, base) != base {
+                memory.old_failures.clear();
+            }
+        }
         if is_watched && self.is_warm() && obstacle.is_none() && run.status.goes_on() {
             let old = &mut self.tools.memory().old_failures;
             // once it is repaired, it counts

@@ -309,11 +309,7 @@ fn save(file: &Path, bytes: &[u8]) {
     if !directory.exists() {
         create_private(directory).ok();
     }
-    let saved = tempfile::NamedTempFile::new_in(directory).and_then(|mut new| {
-        std::io::Write::write_all(&mut new, bytes)?;
-        Ok(new.into_temp_path().persist(file)?)
-    });
-    if let Err(error) = saved {
+    if let Err(error) = aiex_atomic_file::replace_private(file, bytes) {
         tracing::warn!(%error, "could not save the test map; these tests will run again");
     }
 }

@@ -15,6 +15,8 @@ pub(in crate::executor) struct TurnMemory {
     pub(super) base_runs: BTreeMap<String, SuiteRun>,
     /// Under `--watch`: failures that the base was seen to have.
     pub(super) old_failures: Vec<aiex_verification::tally::TalliedTest>,
+    /// The hash of that base.
+    pub(super) watched_base: u64,
     /// A worker's base, with its store.
     pub(in crate::executor) sent_tree:
         Option<(aiex_checkpoints::Config, aiex_checkpoints::ObjectId)>,
