@@ -27,6 +27,9 @@ const PAUSE: Duration = Duration::from_millis(if cfg!(target_os = "linux") {
 });
 /// Time between two looks at the files, unless the disk fills fast.
 const DISK_PAUSE: Duration = Duration::from_secs(5);
+/// In a large project the pause grows to this many times the last look, within a bound.
+const DISK_PAUSE_FACTOR: u32 = 200;
+const DISK_PAUSE_MAX: Duration = Duration::from_secs(30);
 /// Entries of one directory tree that a look at the files takes in.
 const ENTRIES_MAX: usize = 500_000;
 /// The unit of `st_blocks`.
@@ -43,6 +46,7 @@ pub(super) struct Watchdog {
     began_s: i64,
     looked: Stopwatch,
     looked_at_disk: Stopwatch,
+    disk_pause: Duration,
     /// The limit that was passed, in words.
     pub(super) passed: Option<String>,
 }
@@ -60,6 +64,7 @@ impl Watchdog {
             began_s: today_s() - 1,
             looked: Stopwatch::start(),
             looked_at_disk: Stopwatch::start(),
+            disk_pause: DISK_PAUSE,
             passed: None,
         }
     }
@@ -119,10 +124,11 @@ impl Watchdog {
         let fills = |(place, free): &(PathBuf, u64)| {
             free.saturating_sub(free_bytes(place)) > self.limits.growth_bytes / 8
         };
-        self.looked_at_disk.elapsed() >= DISK_PAUSE || self.places.iter().any(fills)
+        self.looked_at_disk.elapsed() >= self.disk_pause || self.places.iter().any(fills)
     }
 
     fn growth_bytes(&mut self, family: &[ProcessUse]) -> u64 {
+        let looking = Stopwatch::start();
         let (mut counted, mut bytes) = (BTreeSet::new(), 0);
         let mut count = |file: fs::Metadata| {
             if file.ctime() >= self.began_s && counted.insert((file.dev(), file.ino())) {
@@ -143,6 +149,7 @@ impl Watchdog {
         let open = family.iter().flat_map(open_files);
         open.filter(|file| file.is_file() && file.nlink() == 0)
             .for_each(count);
+        self.disk_pause = (looking.elapsed() * DISK_PAUSE_FACTOR).clamp(DISK_PAUSE, DISK_PAUSE_MAX);
         self.looked_at_disk = Stopwatch::start();
         bytes
     }

@@ -13,11 +13,13 @@ defmodule Aiex.CallCounters do
   def start(modules) do
     session = :trace.session_create(__MODULE__, self(), [])
     :code.ensure_modules_loaded(modules)
-    counters = %{session: session, hot: %{}}
-    for module <- modules, do: add(counters, {module, :_, :_})
+    for module <- modules, do: add(%{session: session}, {module, :_, :_})
     :trace.process(session, :all, true, [:call, :procs, :monotonic_timestamp])
-    counters
+    %{session: session, hot: %{}, alive: MapSet.new(Process.list())}
   end
+
+  # `Process.list/0` takes milliseconds: it walks a table with a million places.
+  def spawned(counters, pid), do: %{counters | alive: MapSet.put(counters.alive, pid)}
 
   def add(counters, pattern), do: :trace.function(counters.session, pattern, true, [:call_memory])
   def stop(counters), do: :trace.session_destroy(counters.session)
@@ -28,9 +30,13 @@ defmodule Aiex.CallCounters do
 
   # Looks at what the busy processes are in.
   def drop_hot(counters, own) do
+    statuses =
+      for pid <- counters.alive, {_, status} <- [Process.info(pid, :status)], do: {pid, status}
+
+    counters = %{counters | alive: MapSet.new(statuses, &elem(&1, 0))}
+
     busy =
-      for pid <- Process.list(),
-          Process.info(pid, :status) in [{:status, :running}, {:status, :runnable}],
+      for {pid, status} when status in [:running, :runnable] <- statuses,
           {_, frames} <- [Process.info(pid, :current_stacktrace)],
           {module, name, arity, _} <- Enum.take(frames, 2),
           is_map_key(own, module) and not is_map_key(counters.hot, {module, name, arity}),

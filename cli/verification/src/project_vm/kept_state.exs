@@ -11,9 +11,9 @@ defmodule Aiex.KeptState do
   def now(own) do
     servers =
       for pid <- Process.list(),
-          {:dictionary, dictionary} <- [Process.info(pid, :dictionary)],
-          {_, {module, name, _}} <- [List.keyfind(dictionary, :"$initial_call", 0)],
+          {_, {module, name, _}} <- [:erlang.process_info(pid, {:dictionary, :"$initial_call"})],
           is_map_key(own, module) or module == Map,
+          {:dictionary, dictionary} <- [Process.info(pid, :dictionary)],
           store <- if(name == :init, do: [module, Agent], else: [Agent]),
           do: {{store, pid}, :erlang.phash2({dictionary, state(pid)})}
 

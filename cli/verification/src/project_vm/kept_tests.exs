@@ -13,6 +13,11 @@ defmodule Aiex.KeptTests do
              system_info configure configuration after_suite start set)a
 
   def note_call(module, name, arity) do
+    unless Process.put({__MODULE__, module, name, arity}, :seen),
+      do: check_call(module, name, arity)
+  end
+
+  defp check_call(module, name, arity) do
     [top | _] = String.split(inspect(module), ".")
     pure? = module in [Access, Keyword, Map, :maps] or (top in @pure and name not in @impure)
 

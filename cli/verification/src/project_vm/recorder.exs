@@ -177,7 +177,12 @@ defmodule Aiex.Recorder do
     do: %{state | seen: MapSet.put(state.seen, {event, if(state.counters, do: pid)})}
 
   defp observe({:trace_ts, parent, :spawn, pid, _, time}, %{counters: %{}} = state) do
-    state = %{state | owners: ProcessOwners.spawned(state.owners, pid, parent, time)}
+    state = %{
+      state
+      | owners: ProcessOwners.spawned(state.owners, pid, parent, time),
+        counters: CallCounters.spawned(state.counters, pid)
+    }
+
     if map_size(state.owners.spawns) > @processes_max, do: stop_counting(state), else: state
   end
 

@@ -7,6 +7,7 @@ defmodule Aiex.VmState do
 
   # Mix starts it again by itself.
   @kept [:logger]
+  @runtime [:kernel, :stdlib, :elixir, :logger, :mix, :hex]
 
   def remember, do: Process.put(__MODULE__, now())
 
@@ -104,11 +105,12 @@ defmodule Aiex.VmState do
   # Erlang and Elixir keep terms for processes that go on.
   def of_runtime?(key) when is_tuple(key) and tuple_size(key) > 0, do: of_runtime?(elem(key, 0))
 
+  # Remembered: finding a module's application copies the lists of all modules.
   def of_runtime?(key) when is_atom(key) do
-    :application.get_application(key) in for(
-      app <- [:kernel, :stdlib, :elixir, :logger, :mix, :hex],
-      do: {:ok, app}
-    )
+    with nil <- Process.get({:of_runtime?, key}) do
+      match?({:ok, app} when app in @runtime, :application.get_application(key))
+      |> tap(&Process.put({:of_runtime?, key}, &1))
+    end
   end
 
   def of_runtime?(_key), do: false
