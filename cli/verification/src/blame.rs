@@ -19,6 +19,7 @@ pub use crashes::too_few_pass;
 
 /// What `mix test --warnings-as-errors` says after tests that passed; an alias may give that option.
 const ABORTED: &str = "Test suite aborted after successful execution due to warnings";
+const WRONG_OPTION: &str = "** (Mix) Could not invoke task \"test\"";
 const COMPILE_ERROR: &str = "== Compilation error in file ";
 /// In a warm VM, in a new one, without the change, and once more.
 const RUNS_OF_A_FAILURE: u128 = 4;
@@ -102,6 +103,21 @@ pub fn next(inquiry: &Inquiry<'_>, done: &Reruns) -> Decided<Blame> {
     // the caller says how far a late run got
     if run.timed_out || run.status == VmStatus::Ok && !run.output.contains(ABORTED) {
         return Ok(Blame::default());
+    }
+    let is_alias_changed = inquiry.changed.iter().any(|path| path.ends_with("mix.exs"));
+    if let Some((_, rest)) = run
+        .output
+        .split_once(WRONG_OPTION)
+        .filter(|_| !is_alias_changed)
+    {
+        let cause = format!(
+            "mix test refuses an option: {}",
+            rest.lines().nth(1).unwrap_or_default()
+        );
+        return Err(Undecided::Blocked(Blocked::new(
+            cause,
+            "`mix help test` lists its options",
+        )));
     }
     inquiry.of_start(done)
 }
