@@ -98,8 +98,14 @@ pub(crate) fn run_once(
     let starting = ToolHost::start(place)?;
     to_end(async {
         let mut host = starting.ready().await?;
+        // an edit by MCP finds the last call's VM; `verify` is the last check, and gets a new one
+        if aiex_executor::tool_host::changes_files(&call.name) {
+            host.executor.take_kept_vms();
+        }
         host.run_under(call, restrictions, prepared.map(Into::into))?;
-        wait_for_end(&mut host, invocation).await
+        let ended = wait_for_end(&mut host, invocation).await;
+        host.executor.keep_vms();
+        ended
     })
 }
 

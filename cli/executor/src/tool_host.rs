@@ -129,6 +129,7 @@ impl ToolHost {
             }
             let tell = move |line: &str| drop(tell_progress.send_replace(line.to_owned()));
             let state = place.state.clone();
+            let keeps_vms = place.keeps_vms;
             let executor = match open(place) {
                 Ok(executor) => {
                     let ask =
@@ -140,6 +141,9 @@ impl ToolHost {
                     return;
                 }
             };
+            if keeps_vms {
+                executor.take_kept_vms();
+            }
             let known = (capabilities(&executor), Arc::clone(&executor));
             if tell_ready.send(Ok(known)).is_err() {
                 return;
@@ -151,6 +155,9 @@ impl ToolHost {
             serve(&queue, &mut workbench, &executor, &answers);
             // a VM may still be starting
             executor.cancellation().cancel();
+            if keeps_vms {
+                executor.keep_vms();
+            }
         };
         std::thread::Builder::new()
             .name("aiex-tool-host".to_owned())

@@ -240,6 +240,11 @@ fn run_lent(
     let reported = crate::runtime::to_end(permission.report(invocation, &ended.0));
     let outcome = crate::single_calls::unless_interrupted(ended)?;
     invocation.output.result(&outcome.output)?;
+    if outcome.verdict.as_ref().is_some_and(|verdict| verdict.warm) {
+        invocation
+            .output
+            .result("this ran in the VM of an earlier call; call `verify` before you finish")?;
+    }
     if let Err(error) = reported {
         let told = format!("this outcome is missing from the audit log: {error}");
         invocation.output.result(&told)?;

@@ -56,6 +56,7 @@ pub(super) fn prepare<'a>(
         allow_unchecked,
         keep_failed: change.keep_failed,
         awaits_yes: change.dry_run || !change.yes,
+        keeps_vms: is_conversation,
         warms_up: is_conversation && limits.refusal(EditFile::NAME).is_none(),
         attendance,
         ..place

@@ -30,7 +30,15 @@ pub struct BackgroundCommands {
     writes: Arc<Mutex<BackgroundWrites>>,
     /// Here, so that it stays warm from one turn or MCP call to the next.
     pub(crate) evaluation: Arc<Mutex<Option<crate::executor::EvaluationVm>>>,
+    /// Those of verdicts, while no executor has them.
+    vms: Arc<Mutex<KeptVms>>,
 }
+
+/// With the root of their project.
+type KeptVms = Option<(
+    std::path::PathBuf,
+    BTreeMap<String, crate::executor::ProjectVm>,
+)>;
 
 #[derive(Default)]
 struct KeptCommands {
@@ -51,6 +59,7 @@ impl BackgroundCommands {
     /// Ends them all, and gives a line for each that ran.
     pub fn stop_all(&self) -> Vec<String> {
         drop(self.evaluation.try_lock().map(|mut it| it.take()));
+        self.vms().take();
         let all = std::mem::take(&mut self.kept().by_id);
         let running = all.iter().filter(|(_, (_, it))| it.end().is_none());
         let mut lines =
@@ -72,6 +81,10 @@ impl BackgroundCommands {
 
     pub(crate) fn writes(&self) -> MutexGuard<'_, BackgroundWrites> {
         self.writes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn vms(&self) -> MutexGuard<'_, KeptVms> {
+        self.vms.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The last output of each, without taking it from the model.

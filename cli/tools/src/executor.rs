@@ -51,9 +51,9 @@ use crate::{
 };
 use aiex_verification::output_sanitizing::bounded;
 pub(crate) use background_writes::BackgroundWrites;
-pub(crate) use commands::EvaluationVm;
 pub use commands::{CheckupLine, Hook, HookEvent, HookReport, ProjectGit, Requested, ServerLaunch};
-use commands::{Copy, ProjectVm, TrialVm, TurnMemory, check};
+use commands::{Copy, TrialVm, TurnMemory, check};
+pub(crate) use commands::{EvaluationVm, ProjectVm};
 use outcome_builder::OutcomeBuilder;
 pub use prepared_call::{PreparedCall, planned_changes};
 pub use private_files::may_hold_secrets;

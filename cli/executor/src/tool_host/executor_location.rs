@@ -37,6 +37,8 @@ pub struct ExecutorLocation {
     pub worker: Option<String>,
     /// Starts the project's VM ahead of the first change.
     pub warms_up: bool,
+    /// The VMs of verdicts stay in `background` for the next turn.
+    pub keeps_vms: bool,
     /// Nobody has agreed to anything yet: until somebody does, the project's code cannot write the tree.
     pub awaits_yes: bool,
     pub checkpoints: Option<(aiex_checkpoints::Config, Retention)>,
@@ -73,6 +75,7 @@ impl ExecutorLocation {
             tests_ms_max: None,
             worker: None,
             warms_up: false,
+            keeps_vms: false,
             awaits_yes: false,
             checkpoints: None,
             tunnel: None,

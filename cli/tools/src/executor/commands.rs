@@ -65,7 +65,7 @@ pub use checkup::CheckupLine;
 pub(crate) use evaluation::EvaluationVm;
 use exchange::Exchange;
 pub use hooks::{Hook, HookEvent, HookReport};
-pub(super) use mix::ProjectVm;
+pub(crate) use mix::ProjectVm;
 pub(super) use project_copy::Copy;
 pub use read_git::ProjectGit;
 use sandbox_job_builder::Start;

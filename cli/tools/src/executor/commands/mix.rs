@@ -86,7 +86,7 @@ impl MixAnswer {
 }
 
 /// A running VM.
-pub(in crate::executor) struct ProjectVm {
+pub(crate) struct ProjectVm {
     process: ResidentProcess,
     exchange: Arc<Exchange>,
     project: WorkspacePath,
@@ -152,6 +152,25 @@ impl Executor {
         self.vms().clear();
     }
 
+    /// Leaves them to the next executor with the same background commands.
+    pub fn keep_vms(&self) {
+        let vms = std::mem::take(&mut *self.vms());
+        if !vms.is_empty() {
+            *self.background.vms() = Some((self.config.project_root.clone(), vms));
+        }
+    }
+
+    /// Only for edits that a check in a new VM follows. True when one of them has compiled the project.
+    pub fn take_kept_vms(&self) -> bool {
+        let kept = self
+            .background
+            .vms()
+            .take_if(|(root, _)| *root == self.config.project_root);
+        let mut vms = self.vms();
+        vms.extend(kept.into_iter().flat_map(|(_, vms)| vms));
+        vms.values().any(|vm| vm.has_compiled)
+    }
+
     pub(super) fn has_vm(&self) -> bool {
         // whoever has the lock is starting one, or using it
         !self.vms.try_lock().is_ok_and(|vms| vms.is_empty())
@@ -163,8 +182,14 @@ impl Executor {
 
     fn ask_resident(&self, request: &MixRequest<'_>, line: &str) -> Result<MixAnswer> {
         let mut vms = self.vms();
+        // before a turn's first yes, the tree is read-only; the last turn's VM waits for that yes
+        let spares_warm_vm = !self.may_write.load(std::sync::atomic::Ordering::Relaxed)
+            && vms
+                .get(request.environment)
+                .is_some_and(|vm| vm.has_compiled);
         // an umbrella compiles at its root, and each of its applications has its own formatter
-        let only_formats = request.verb == Verb::Format && self.umbrella(request.project).is_some();
+        let only_formats = request.verb == Verb::Format
+            && (spares_warm_vm || self.umbrella(request.project).is_some());
         let slot = format!(
             "{}{}",
             request.environment,

@@ -270,19 +270,23 @@ impl Executor {
             return verdict;
         }
         let holds = |verdict: &Verdict| {
-            !verdict.warm
-                && matches!(
-                    verdict.outcome(),
-                    VerdictOutcome::Passed | VerdictOutcome::NothingToCheck
-                )
+            matches!(
+                verdict.outcome(),
+                VerdictOutcome::Passed | VerdictOutcome::NothingToCheck
+            )
         };
-        if holds(&verdict) {
+        // another agent may never ask for a last check
+        let is_guest = self.session_record().is_none() && !requested.tests.is_watched;
+        if holds(&verdict) && (is_guest || !verdict.warm) {
             verdict
                 .steps
                 .extend(ProjectChecks { tools: self }.own_checks(trail));
         }
         if let Some(record) = self.session_record() {
-            record.note_verdict(tree, holds(&verdict) && !self.cancellation.is_wanted());
+            record.note_verdict(
+                tree,
+                holds(&verdict) && !verdict.warm && !self.cancellation.is_wanted(),
+            );
         }
         self.keep_verdict(signature, paths, &verdict);
         verdict
