@@ -25,6 +25,8 @@ pub(super) struct Checkout {
     state: PathBuf,
     grants: Vec<Grant>,
     calls: Cell<u32>,
+    /// Keeps the VM between turns, as a chat does.
+    pub(super) chat: Option<aiex_tools::BackgroundCommands>,
 }
 
 impl Checkout {
@@ -56,6 +58,7 @@ impl Checkout {
             root,
             grants: Vec::new(),
             calls: Cell::new(0),
+            chat: None,
         };
         checkout.seconds_of(&["compile"])?;
         let (offered, grants) = mpsc::channel();
@@ -93,14 +96,18 @@ impl Checkout {
     }
 
     /// A model's turn in a new session: each text in turn, then the last check if a node would ask for one. Gives each
-    /// verdict with its seconds.
+    /// verdict with its seconds. In a chat with a warm VM, the first text is left out.
     pub(super) fn turn(&self, path: &str, texts: &[String]) -> Result<Vec<(Verdict, f64)>> {
         let store = aiex_checkpoints::Config {
             root: self.root.clone(),
             store: self.state.join("checkpoints"),
             hidden: Vec::new(),
         };
-        let executor = self.executor()?.keeping_checkpoints_in(Some(store));
+        let executor = self
+            .executor()?
+            .keeping_checkpoints_in(Some(store))
+            .keeping_commands_in(self.chat.clone().unwrap_or_default());
+        let texts = &texts[usize::from(executor.take_kept_vms())..];
         executor.begin_turn(
             &self.calls.get().to_string(),
             1,
@@ -134,6 +141,7 @@ impl Checkout {
         {
             verdicts.push(call("verify", json!({"paths": [path], "confirm": true}))?);
         }
+        executor.keep_vms();
         Ok(verdicts)
     }
 

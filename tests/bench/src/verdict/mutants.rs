@@ -24,12 +24,19 @@ enum MutantKind {
     Route,
     Factory,
     Configuration,
+    Schema,
+    Plug,
+    /// A line of a macro or a `quote` block.
+    Macro,
 }
 
-/// Of 20 mutants.
-const SHARES: [(MutantKind, usize); 6] = [
-    (MutantKind::Body, 11),
-    (MutantKind::Attribute, 2),
+/// Of 40 mutants.
+const SHARES: [(MutantKind, usize); 9] = [
+    (MutantKind::Body, 21),
+    (MutantKind::Attribute, 4),
+    (MutantKind::Schema, 3),
+    (MutantKind::Plug, 3),
+    (MutantKind::Macro, 2),
     (MutantKind::Template, 3),
     (MutantKind::Route, 1),
     (MutantKind::Factory, 2),
@@ -60,7 +67,8 @@ struct Judge<'c> {
 /// A run that was stopped goes on from its log.
 pub(crate) fn measure(bench: &Bench, report: &mut Report) -> Result<()> {
     for project in &bench.projects {
-        let checkout = Checkout::of(bench, project)?;
+        let mut checkout = Checkout::of(bench, project)?;
+        checkout.chat = Some(Default::default());
         checkout.record()?;
         let log = bench
             .results
@@ -127,7 +135,8 @@ fn in_a_turn<'s>(checkout: &Checkout, mutant: DrawnMutant<'s>) -> Result<Tried<'
         ],
     )?;
     checkout.write(mutant.path, &checkout.sources[mutant.path])?;
-    let of_mutant = &verdicts[1].0;
+    // a last check follows each warm verdict that did not fail
+    let of_mutant = &verdicts[verdicts.len().saturating_sub(2)].0;
     Ok(Tried {
         has_passed_warm: of_mutant.warm
             && !of_mutant.has_failed()
@@ -289,13 +298,23 @@ fn of_file<'s>(path: &'s str, text: &str) -> Vec<DrawnMutant<'s>> {
                 }),
         );
     }
+    let mut is_in_macro = false;
     for line in text.split_inclusive('\n') {
         let first = line.split_whitespace().next().unwrap_or_default();
+        is_in_macro =
+            ["defmacro", "defmacrop", "quote"].contains(&first) || is_in_macro && line != "  end\n";
         let kind = match first {
             "#" | "@doc" | "@moduledoc" | "@typedoc" | "@spec" | "@type" | "@callback"
             | "@impl" => None,
             _ if line.contains("\"\"\"") => None,
             _ if path.ends_with("eex") => Some(MutantKind::Template),
+            _ if is_in_macro && path.ends_with(".ex") => Some(MutantKind::Macro),
+            _ if is_program && (first == "field" || first.starts_with("field(")) => {
+                Some(MutantKind::Schema)
+            }
+            _ if is_program && (first == "plug" || first.starts_with("plug(")) => {
+                Some(MutantKind::Plug)
+            }
             "get" | "post" | "put" | "delete" | "live" | "resources"
                 if path.ends_with("router.ex") =>
             {
@@ -325,7 +344,7 @@ fn of_file<'s>(path: &'s str, text: &str) -> Vec<DrawnMutant<'s>> {
     found
 }
 
-/// In a template, a condition is negated or an assign misspelt; elsewhere a literal gets another value.
+/// In a template, a condition is negated or an assign misspelt; a plug is removed; elsewhere a literal gets another value.
 fn changed(kind: MutantKind, line: &str) -> Option<(Range<usize>, &'static str)> {
     let swaps: &[_] = if kind == MutantKind::Template {
         &[
@@ -334,8 +353,16 @@ fn changed(kind: MutantKind, line: &str) -> Option<(Range<usize>, &'static str)>
             ("<%= @", "<%= @x"),
             ("{@", "{@x"),
         ]
+    } else if kind == MutantKind::Plug {
+        if line.trim_end().ends_with([',', '(', '[']) {
+            return None;
+        }
+        &[("plug", "# plug")]
     } else {
         &[
+            (", :string", ", :integer"),
+            (", :integer", ", :string"),
+            (" == ", " != "),
             (" \"/", " \"/x"),
             (" \"", " \"x"),
             (" true", " false"),
