@@ -17,6 +17,7 @@ mod first_answer;
 mod first_start;
 mod harness;
 mod hostile_repository;
+mod integration;
 mod local;
 mod long_sessions;
 mod long_turns;

@@ -60,6 +60,7 @@ pub(crate) fn wording(tool: &str) -> String {
         LIMIT_QUESTION => "Continue".to_owned(),
         CONFIG_QUESTION => "Use this".to_owned(),
         LEVEL_QUESTION => "Raise the level".to_owned(),
+        "integration" => "Write these entries".to_owned(),
         "take" => "Merge these changes".to_owned(),
         "conflict" => "Take the worker's version".to_owned(),
         "erase" => "Erase it".to_owned(),

@@ -7,6 +7,7 @@ mod help;
 mod ignored_options;
 mod implied_verb;
 mod inspection;
+mod integration;
 mod keys_and_templates;
 mod refactor;
 mod security;
@@ -34,6 +35,7 @@ pub(crate) use create::{
 };
 pub(crate) use implied_verb::with_implied_verb;
 pub(crate) use inspection::{OpenWhat, ReportWhat, ShowMetrics, ShowNode};
+pub(crate) use integration::{CreateIntegration, GuestAgent, RemoveIntegration, ServeHook};
 pub(crate) use keys_and_templates::{CreateKey, RotateKeys, RotateWhat, SetTemplate, ShowTemplate};
 pub(crate) use refactor::{AliasStyle, Refactor, RefactorArguments, RefactorHow, RefactorWhat};
 pub(crate) use security::{

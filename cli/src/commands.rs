@@ -39,6 +39,7 @@ mod grants;
 mod import_prices;
 mod import_session;
 mod incomplete;
+mod integrations;
 mod json_replies;
 mod left_turn;
 mod list_audit;
@@ -79,6 +80,7 @@ mod run_command;
 mod saved_file;
 mod send_session;
 mod serve_acp;
+mod serve_hook;
 mod serve_mcp;
 mod serve_stdio;
 mod serve_worker;
@@ -201,6 +203,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Import(ImportWhat::Prices(args)) => import_prices::run(invocation, &args),
         Command::Archive(ArchiveWhat::Session(args)) => archive_session::run(invocation, &args),
         Command::Remove(RemoveWhat::Server { name }) => mcp_servers::remove(invocation, &name),
+        Command::Remove(RemoveWhat::Integration(args)) => integrations::remove(invocation, &args),
         Command::Remove(RemoveWhat::Hold { name }) => erasure::set_hold(invocation, &name, true),
         Command::Remove(RemoveWhat::Tag { name }) => checkpoints::untag(invocation, &name),
         Command::Remove(RemoveWhat::Budget { name }) => remove_budget::run(invocation, name),
@@ -241,7 +244,11 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Erase(EraseWhat::Sessions(args)) => erase_sessions::run(invocation, &args),
         Command::Serve(ServeWhat::Stdio) => serve_stdio::run(invocation),
         Command::Serve(ServeWhat::Acp) => serve_acp::run(invocation),
-        Command::Serve(ServeWhat::Mcp { read_only }) => serve_mcp::run(invocation, read_only),
+        Command::Serve(ServeWhat::Mcp {
+            read_only,
+            integration,
+        }) => serve_mcp::run(invocation, read_only, integration),
+        Command::Serve(ServeWhat::Hook(args)) => serve_hook::run(invocation, &args),
         Command::Serve(ServeWhat::Worker { launch }) => serve_worker::run(invocation, &launch),
         Command::Send(SendWhat::Session(args)) => send_session::run(invocation, &args),
         Command::Take(TakeWhat::Session(args)) => take_session::run(invocation, &args),
@@ -268,6 +275,7 @@ fn create(invocation: &Invocation, what: CreateWhat) -> Result<Exit, Error> {
         CreateWhat::Grant(args) => grants::create(invocation, &args),
         CreateWhat::Rule(args) => approval_rules::create(invocation, args),
         CreateWhat::Server(args) => mcp_servers::create(invocation, args),
+        CreateWhat::Integration(args) => integrations::create(invocation, &args),
         CreateWhat::Token(args) => create_token::run(invocation, args),
         CreateWhat::Backup(args) => create_backup::run(invocation, &args),
         CreateWhat::Budget(args) => create_budget::run(invocation, &args),

@@ -87,6 +87,8 @@ pub(crate) struct ProjectSettings {
     pub(crate) checks: Vec<String>,
     /// A warning about a migration fails the verdict.
     pub(crate) strict_migrations: bool,
+    /// A test that is newly skipped also fails a person's own verdict.
+    pub(crate) strict_tests: bool,
     /// The conflict radar may name this user and branch to colleagues.
     pub(crate) radar_names: bool,
 }
@@ -225,6 +227,14 @@ impl Settings {
 }
 
 impl ProjectSettings {
+    pub(crate) const fn test_changes(&self) -> aiex_tools::TestChangeRule {
+        if self.strict_tests {
+            aiex_tools::TestChangeRule::Enforce
+        } else {
+            aiex_tools::TestChangeRule::Name
+        }
+    }
+
     /// Reads the project file below `root`, if there is one.
     ///
     /// # Errors

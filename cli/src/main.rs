@@ -17,6 +17,7 @@ mod environment;
 mod error;
 mod exit_code;
 mod images;
+mod integration;
 mod interrupt;
 mod inventory;
 mod invocation;

@@ -336,18 +336,20 @@ fn in_a_shell(tool: &str) -> Script {
 
 #[test]
 fn claude_code_edits_a_file() -> Result<()> {
-    check(in_a_shell("Bash"), |place| {
-        let mut command = place.command("node_modules/.bin/claude")?;
-        command.env("ANTHROPIC_BASE_URL", place.root());
-        command.env("ANTHROPIC_AUTH_TOKEN", &place.token);
-        for name in ["ANTHROPIC_MODEL", "ANTHROPIC_DEFAULT_HAIKU_MODEL"] {
-            command.env(name, &place.model);
-        }
-        command.env("CLAUDE_CODE_MAX_CONTEXT_TOKENS", "200000");
-        command.env("CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC", "1");
-        command.args(["--allowedTools", "Bash", "--print", TASK]);
-        Ok(command)
-    })
+    check(in_a_shell("Bash"), claude)
+}
+
+fn claude(place: &Place) -> Result<Command> {
+    let mut command = place.command("node_modules/.bin/claude")?;
+    command.env("ANTHROPIC_BASE_URL", place.root());
+    command.env("ANTHROPIC_AUTH_TOKEN", &place.token);
+    for name in ["ANTHROPIC_MODEL", "ANTHROPIC_DEFAULT_HAIKU_MODEL"] {
+        command.env(name, &place.model);
+    }
+    command.env("CLAUDE_CODE_MAX_CONTEXT_TOKENS", "200000");
+    command.env("CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC", "1");
+    command.args(["--allowedTools", "Bash", "--print", TASK]);
+    Ok(command)
 }
 
 #[test]
@@ -372,4 +374,64 @@ fn gemini_cli_edits_a_file() -> Result<()> {
         command.args(["--yolo", "--prompt", TASK]);
         Ok(command)
     })
+}
+
+const BREAKS: &str = "sed -i 's/^    :world$/    :moon/' lib/shop.ex";
+const REPAIRS: &str = r"sed -i '/^    :moon$/{s/moon/world/;n;s/$/\n\n  def double(number), do: 2 * number/}' lib/shop.ex";
+
+fn integrate(place: &Place, agent: &str) -> Result<()> {
+    let mut command = Command::new(binary("aiex")?);
+    command
+        .env_clear()
+        .env("PATH", std::env::var_os("PATH").unwrap_or_default())
+        .env("HOME", &place.home);
+    command
+        .current_dir(&place.project)
+        .args(["create", "integration", agent, "--yes"]);
+    run_to_end(&mut command)?.expect(0).map(drop)
+}
+
+#[test]
+fn claude_code_is_sent_back_by_our_hook() -> Result<()> {
+    let shell = |command| Step::tool("Bash", json!({"command": command}));
+    let told = When {
+        last_user_contains: Some("test greets the world".into()),
+        ..When::default()
+    };
+    let steps = [shell(BREAKS)]
+        .into_iter()
+        .chain(vec![Step::text("All tests pass."); 3]);
+    check_over(
+        &["anthropic"],
+        Script::of_steps(steps).with_rule(told, shell(REPAIRS)),
+        |place| {
+            integrate(place, "claude")?;
+            claude(place)
+        },
+    )
+}
+
+#[test]
+fn opencode_hears_of_its_failure_from_our_tool() -> Result<()> {
+    let shell = |command| Step::tool("bash", json!({"command": command, "description": "Edits"}));
+    let told = When {
+        last_tool_contains: Some("test greets the world".into()),
+        ..When::default()
+    };
+    let steps = [
+        shell(BREAKS),
+        Step::tool("aiex_verify", json!({})),
+        Step::text("Untold."),
+        Step::text("Repaired."),
+    ];
+    check_over(
+        &["openai"],
+        Script::of_steps(steps).with_rule(told, shell(REPAIRS)),
+        |place| {
+            integrate(place, "opencode")?;
+            let mut command = opencode(place)?;
+            command.args(["--title", "Doubling"]);
+            Ok(command)
+        },
+    )
 }

@@ -89,3 +89,62 @@ fn the_scripts_that_the_fixture_compiled_are_the_ones_that_run() -> Result<()> {
     }
     Ok(())
 }
+
+#[test]
+fn lines_partitions_and_a_map_of_its_own_work_as_in_ci() -> Result<()> {
+    let world = World::shop()?.with_git()?;
+    world.write("test/order_test.exs", TEST)?;
+    let cli = world.cli()?;
+    for (words, exit, wanted) in [
+        (
+            "test/order_test.exs:3",
+            0,
+            "1 test, 0 failures in 1 of 2 files",
+        ),
+        ("-- --partitions 2", 0, "mix test left out 1 file"),
+        ("-- --nonsense", 8, "mix test refuses an option: --nonsense"),
+        ("--map ../maps", 0, "in 2 of 2 files"),
+        ("--map ../maps", 0, "in 0 of 2 files"),
+        ("--map ../others", 0, "in 2 of 2 files"),
+    ] {
+        let mut command = cli.command(["verify", "changes"].into_iter().chain(words.split(' ')))?;
+        check_has(
+            aiex_tests::run_to_end(command.env("MIX_TEST_PARTITION", "2"))?.expect(exit)?,
+            &[wanted],
+        )?;
+    }
+    world.git(&["add", "."])?;
+    world.git(&["commit", "-qm", "Test"])?;
+    world.write(
+        "test/order_test.exs",
+        TEST.replace("  test", "  @tag :skip\n  test"),
+    )?;
+    check_has(
+        cli.run(["verify", "changes"])?.expect(0)?,
+        &["test changes !", "test sums"],
+    )?;
+    world.write(".aiex.toml", "strict_tests = true")?;
+    cli.run(["verify", "changes"])?.expect(6).map(drop)
+}
+
+#[test]
+fn the_next_turn_of_a_served_session_finds_the_vm_warm() -> Result<()> {
+    let steps = [("a + b", "b + a"), ("b + a", "b + a + 0")].into_iter().flat_map(|(old, new)| {
+        [Step::tool("edit_file", serde_json::json!({"path": "lib/shop/price.ex", "edits": [{"old": old, "new": new}]})), Step::text("Done.")]
+    });
+    let steps = Vec::from_iter(steps);
+    let world = World::scripted_shop(
+        Script::default()
+            .with_conversation("first", steps[..2].to_vec())
+            .with_conversation("second", steps[2..].to_vec()),
+    )?;
+    let mut served = crate::session::serve_stdio::Served::start(&world)?;
+    for (text, is_warm) in [("first", false), ("second", true)] {
+        let question = served.ask(text)?;
+        served.reply(1, &question, "yes")?;
+        assert_eq!(served.last(1)?["exit_code"], 0);
+        let events = serde_json::to_string(&world.events(&world.last_session()?)?)?;
+        assert_eq!(events.contains(r#""warm":true"#), is_warm, "{events}");
+    }
+    Ok(())
+}

@@ -122,6 +122,26 @@ impl<'a> Checkpoints<'a> {
         self.write(self.next(label, call_id, before)?)
     }
 
+    /// For a step that began earlier, in the working tree with this overlay.
+    pub fn begin_at(
+        &mut self,
+        call_id: &str,
+        earlier: &crate::Overlay,
+    ) -> Result<Checkpoint, Error> {
+        let present = self.present(None)?;
+        let mut tree = crate::draft::Draft::of(&self.objects, present)?;
+        for (path, blob) in earlier {
+            let entry = blob
+                .as_ref()
+                .map(|blob| blob.store(&mut self.objects))
+                .transpose()?;
+            tree.set(&self.objects, Path::new(path), entry)?;
+        }
+        let before = tree.store(&mut self.objects)?;
+        self.objects.commit()?;
+        self.write(self.next("", call_id, before)?)
+    }
+
     /// Records what became of the tree during a step, and by whom; when nothing changed, no checkpoint is left.
     pub fn finish(
         &mut self,

@@ -13,6 +13,8 @@ use std::path::{Path, PathBuf};
 
 const SETTINGS: [&str; 2] = [".claude/settings.json", ".claude/settings.local.json"];
 const SERVERS: &str = ".mcp.json";
+/// Between the program and the agent's name, in the hook of `aiex create integration`.
+pub const OWN_HOOK: &str = " serve hook ";
 const ENTRIES_MAX: usize = 1_000;
 /// Of hooks, and of servers: each is asked about.
 const ASKED_MAX: usize = 32;
@@ -213,6 +215,10 @@ impl AgentSetup {
         let event = HookEvent::deserialize(Value::from(name)).ok();
         for group in groups.as_array().into_iter().flatten() {
             for hook in group["hooks"].as_array().into_iter().flatten() {
+                // our own turns end with a verdict anyway
+                if hook["command"].as_str().is_some_and(is_own_hook) {
+                    continue;
+                }
                 let Some((event, script)) = event
                     .zip(hook["command"].as_str())
                     .filter(|_| self.hooks.len() < ASKED_MAX)
@@ -302,6 +308,13 @@ impl SetupPlace<'_> {
             rest => format!("/{rest}"),
         }
     }
+}
+
+#[must_use]
+pub fn is_own_hook(command: &str) -> bool {
+    command
+        .rsplit_once(OWN_HOOK)
+        .is_some_and(|(program, _)| program.contains("aiex"))
 }
 
 /// A name that tools' names can hold.

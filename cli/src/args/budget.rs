@@ -166,6 +166,7 @@ pub(crate) enum UsageBy {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RemoveWhat {
+    Integration(crate::args::RemoveIntegration),
     /// Remove an MCP server and its tools
     Server {
         /// Its name, as shown by 'aiex list servers'

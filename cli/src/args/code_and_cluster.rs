@@ -359,7 +359,11 @@ Examples:
         /// Disable tools that change files or run code
         #[arg(long)]
         read_only: bool,
+        /// As set up for this agent: no tools that edit, and verify covers its whole session
+        #[arg(long, value_name = "AGENT")]
+        integration: Option<crate::args::GuestAgent>,
     },
+    Hook(crate::args::ServeHook),
 }
 
 #[derive(Debug, Args)]

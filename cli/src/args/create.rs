@@ -22,6 +22,7 @@ pub(crate) enum CreateWhat {
     Rule(CreateRule),
     Grant(super::CreateGrant),
     Server(CreateServer),
+    Integration(super::CreateIntegration),
     Token(CreateToken),
     Budget(CreateBudget),
     Price(CreatePrice),

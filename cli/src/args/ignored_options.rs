@@ -43,7 +43,9 @@ impl Command {
             | Self::Verify(_)
             | Self::Prove(_)
             | Self::Export(ExportWhat::Checkpoint { .. })
-            | Self::Remove(RemoveWhat::Tag { .. } | RemoveWhat::Server { .. })
+            | Self::Remove(
+                RemoveWhat::Tag { .. } | RemoveWhat::Server { .. } | RemoveWhat::Integration(_),
+            )
             | Self::Revoke(RevokeWhat::Rule { .. } | RevokeWhat::Grant(_))
             | Self::Restore(super::RestoreWhat::Checkpoint { .. })
             | Self::Tag(_)
@@ -59,6 +61,7 @@ impl Command {
                     | CreateWhat::Rule(_)
                     | CreateWhat::Grant(_)
                     | CreateWhat::Server(_)
+                    | CreateWhat::Integration(_)
             ),
             Self::List(what) => !matches!(
                 what,

@@ -109,4 +109,6 @@ pub(crate) enum GrantKind {
     Git,
     /// Your Hex repositories, for mix deps.get
     Hex,
+    /// A test as 'FILE: NAME', or a test file, that an agent's change may skip; needs a terminal
+    Skip,
 }

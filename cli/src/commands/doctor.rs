@@ -54,6 +54,7 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
         Ok(workplace) => {
             checks.extend(project_checks(&workplace, &invocation.environment));
             checks.extend(setup_checks(&workplace));
+            checks.extend(integration_checks(invocation, &workplace));
             invocation.output.progress("testing the sandbox");
             checks.extend(tool_checks(invocation, &settings, &workplace));
         }
@@ -188,6 +189,22 @@ fn setup_checks(workplace: &Workplace) -> Vec<Check> {
         .chain(unused)
         .chain(warnings)
         .collect()
+}
+
+fn integration_checks(invocation: &Invocation, workplace: &Workplace) -> Vec<Check> {
+    let agents = clap::ValueEnum::value_variants().iter();
+    let checks = agents.filter_map(|agent| {
+        match super::integrations::state(invocation, workplace, *agent) {
+            Ok(state) => state.map(|message| ok("agents", message)),
+            Err(error) => Some(check(
+                "agents",
+                State::Warn,
+                error.to_string(),
+                error.hint(),
+            )),
+        }
+    });
+    checks.collect()
 }
 
 fn tool_checks(invocation: &Invocation, settings: &Settings, workplace: &Workplace) -> Vec<Check> {

@@ -35,6 +35,7 @@ impl GrantWords {
             GrantKind::Git => Ok(vec![Grant::Need(Need::Git)]),
             GrantKind::Hex => Ok(vec![Grant::Need(Need::Hex)]),
             GrantKind::Hook => Ok(vec![Grant::Hook(self.words.join(" "))]),
+            GrantKind::Skip => Ok(vec![Grant::Skip(self.words.join(" "))]),
             GrantKind::File => each(|it| {
                 aiex_tools::WorkspacePath::parse(it)
                     .map(|it| Grant::File(it.to_string()))
@@ -64,6 +65,14 @@ impl GrantWords {
 
 pub(super) fn create(invocation: &Invocation, args: &CreateGrant) -> Result<Exit, Error> {
     let grants = args.grant.grants()?;
+    // another agent's model could run this command in its shell
+    if args.grant.kind == GrantKind::Skip && !crate::environment::is_at_terminal() {
+        return Err(Error::refused(
+            ErrorCode::PermissionDenied,
+            "only the user can accept a skipped test, and this is not a terminal",
+            "the user must run this command in a terminal",
+        ));
+    }
     ProjectGrants::decide(&invocation.workplace()?.state, &grants, true)?;
     tell(invocation, "granted", &grants, "this project's code may")
 }

@@ -2,11 +2,14 @@
 //!
 //! Each call is decided by the cluster's policy and recorded, as one of a session is.
 
+mod guest_verify;
+
 use super::list_budgets;
 use crate::args::{self, Global};
 use crate::code_graph::graph_of;
 use crate::error::Error;
 use crate::exit_code::Exit;
+use crate::integration::registry::AgentRegistry;
 use crate::invocation::{Invocation, Workplace};
 use crate::output::served_reply::WriteLine;
 use crate::rulings::{self, Door, Permission};
@@ -22,6 +25,7 @@ use aiex_policy::{Deed, refusal_of_terms};
 use aiex_proto::v1::SearchRequest;
 use aiex_tool_calls::{EditFile, EditFiles, Evaluate, Verify, WriteFile};
 use aiex_tools::ToolStatus;
+use guest_verify::GuestServer;
 use serde::Deserialize as _;
 use serde_json::Value;
 use std::sync::{Arc, OnceLock};
@@ -35,13 +39,34 @@ const LENT: [&str; 5] = [
     Verify::NAME,
 ];
 
-pub(super) fn run(invocation: &Invocation, read_only: bool) -> Result<Exit, Error> {
-    let requests = Requests::new(invocation, invocation.global.clone());
+const INSTRUCTIONS: &str = "Aiex knows this Elixir project. Call `verify` instead of `mix test` after a change, and before you \
+    finish: it runs the tests that ran the changed code, tells new failures from old ones, and rehearses migrations. Call \
+    `evaluate` to try code in the application, with its test fixtures. `find_references` and `explain_code` find callers.";
+
+pub(super) fn run(
+    invocation: &Invocation,
+    read_only: bool,
+    agent: Option<args::GuestAgent>,
+) -> Result<Exit, Error> {
+    let mut requests = Requests::new(invocation, invocation.global.clone());
+    let mut is_wanted = true;
+    if let Some(agent) = agent {
+        let cwd = &invocation.environment.cwd;
+        let roots = AgentRegistry::open(&invocation.environment, agent)?.projects_at(cwd);
+        let nearest = roots
+            .iter()
+            .rfind(|root| cwd.starts_with(root))
+            .or(roots.first());
+        is_wanted = nearest.is_some();
+        requests = requests.at(nearest.unwrap_or(cwd).clone());
+    }
     let in_flight = requests.in_flight.clone();
     let served = invocation.block_on(async {
         let served = aiex_mcp::serve_stdio(ProjectTools {
             requests,
             read_only,
+            is_wanted,
+            guest: agent.map(GuestServer::new),
         })
         .await;
         served.map_err(|error| {
@@ -58,6 +83,9 @@ pub(super) fn run(invocation: &Invocation, read_only: bool) -> Result<Exit, Erro
 struct ProjectTools {
     requests: Requests,
     read_only: bool,
+    /// False where an integration was not set up.
+    is_wanted: bool,
+    guest: Option<GuestServer>,
 }
 
 impl Toolbox for ProjectTools {
@@ -80,7 +108,24 @@ impl Toolbox for ProjectTools {
                 code_tools::target_schema(),
             ));
         }
-        tools
+        if self.guest.is_some() {
+            // it has its own tools for edits, and these others would start a node
+            tools.retain(|tool| {
+                !tool_host::changes_files(tool.name)
+                    && ![Verify::NAME, BUDGET, SEARCH, CREATE_TESTS].contains(&tool.name)
+            });
+            tools.extend((!self.read_only).then(GuestServer::tool));
+        }
+        if self.is_wanted { tools } else { Vec::new() }
+    }
+
+    fn instructions(&self) -> Option<&'static str> {
+        (self.is_wanted && !self.read_only).then_some(INSTRUCTIONS)
+    }
+
+    fn is_harmless(&self, name: &str) -> bool {
+        // the other `verify` also takes shell commands
+        self.guest.is_some() && name == Verify::NAME
     }
 
     async fn call(&self, name: &str, arguments: Value) -> ToolReply {
@@ -107,7 +152,11 @@ impl Toolbox for ProjectTools {
                 ..Manner::default()
             },
         );
-        let work = move |invocation: &Invocation| answer(invocation, &name, &arguments);
+        let guest = self.guest.clone().filter(|_| name == Verify::NAME);
+        let work = move |invocation: &Invocation| match guest {
+            Some(guest) => guest.verify(invocation, &arguments),
+            None => answer(invocation, &name, &arguments),
+        };
         self.requests
             .start_with(running.1.clone(), Global::default(), manner, write, work)
             .map_err(|error| error.to_string())?;

@@ -50,7 +50,7 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyChanges) -> Result<Exit,
         let mut host = starting.ready().await?;
         let exit = invocation
             .interrupt
-            .or(verify(invocation, &mut host, args, &workplace.project.root))
+            .or(verify(invocation, &mut host, args, &workplace))
             .await;
         host.cancel();
         exit.map(|it| {
@@ -67,8 +67,9 @@ async fn verify(
     invocation: &Invocation,
     host: &mut ToolHost,
     args: &VerifyChanges,
-    root: &Path,
+    workplace: &crate::invocation::Workplace,
 ) -> Result<Exit, Error> {
+    let root = &workplace.project.root;
     let output = &invocation.output;
     let tests = test_options::test_options(args, &invocation.environment.cwd, root)?;
     let mut saves = saves::Saves::new(host.executor.file_hashes());
@@ -86,6 +87,9 @@ async fn verify(
             requested.paths = aiex_tools::suite_projects(saves.files.keys().map(String::as_str));
         }
         requested.tests = tests.clone();
+        if !args.watch && tests.paths.is_empty() {
+            requested.test_changes = workplace.settings.test_changes();
+        }
         let report = once(invocation, host, args, requested).await?;
         output.rest();
         if !report.partly_staged.is_empty() {

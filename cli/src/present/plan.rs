@@ -168,13 +168,15 @@ pub(crate) fn grants_preview(grants: &[Grant]) -> String {
     let lines = grants
         .iter()
         .map(|it| format!("\n    - {}", printable(&it.consequence())));
-    let who = if matches!(grants, [Grant::File(_)]) {
+    let who = if matches!(grants, [Grant::File(_) | Grant::Skip(_), ..]) {
         "It"
     } else {
         "Its code"
     };
     let why = if grants.iter().all(|it| matches!(it, Grant::Check(_))) {
         "The project's .aiex.toml asks to run its own check commands"
+    } else if grants.iter().all(|grant| matches!(grant, Grant::Skip(_))) {
+        "The change stops running tests that passed before"
     } else if grants.iter().all(|it| matches!(it, Grant::File(_))) {
         "The model wants an ignored file whose name suggests secrets"
     } else {

@@ -24,17 +24,16 @@ pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
     for step in verdict.steps.iter().filter(|step| step.obstacle.is_none()) {
         let detail = printable(&step.detail);
         // its lines follow those of the tests
-        let detail =
-            if step.name == aiex_contract::MIGRATIONS_STEP && step.status != StepStatus::Skipped {
-                format!("{}: {detail}", step.name)
-            } else {
-                detail.to_string()
-            };
+        let detail = if step.may_have_findings() && step.status != StepStatus::Skipped {
+            format!("{}: {detail}", step.name)
+        } else {
+            detail.to_string()
+        };
         let mut said = detail.lines();
         match step.status {
             status if status != StepStatus::Skipped || step.tests.is_some() => {
                 let names = step.tests.as_ref().map_or(0, |it| it.counted().count() + 1);
-                let limit = if step.name == aiex_contract::MIGRATIONS_STEP {
+                let limit = if step.may_have_findings() {
                     usize::MAX
                 } else {
                     DETAIL_LINES_SHOWN + names

@@ -51,7 +51,9 @@ use crate::{
 };
 use aiex_verification::output_sanitizing::bounded;
 pub(crate) use background_writes::BackgroundWrites;
-pub use commands::{CheckupLine, Hook, HookEvent, HookReport, ProjectGit, Requested, ServerLaunch};
+pub use commands::{
+    CheckupLine, GuestWork, Hook, HookEvent, HookReport, ProjectGit, Requested, ServerLaunch,
+};
 use commands::{Copy, TrialVm, TurnMemory, check};
 pub(crate) use commands::{EvaluationVm, ProjectVm};
 use outcome_builder::OutcomeBuilder;

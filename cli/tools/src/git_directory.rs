@@ -52,6 +52,30 @@ pub fn main_checkout(project: &Path) -> Option<PathBuf> {
     (own.parent()? == common.join("worktrees")).then(|| top.iter().chain(inner).collect())
 }
 
+/// The same project in each other worktree that its repository lists.
+pub fn other_worktrees(project: &Path) -> Vec<PathBuf> {
+    let found = git_directories(project, None);
+    let inner = found
+        .first()
+        .and_then(|entry| project.strip_prefix(entry.parent()?).ok());
+    let listed = found
+        .iter()
+        .flat_map(|git| fs::read_dir(git.join("worktrees")))
+        .flatten()
+        .flatten();
+    let projects = listed.filter_map(|entry| {
+        let named = fs::read_to_string(entry.path().join("gitdir")).ok()?;
+        entry
+            .path()
+            .join(named.trim())
+            .parent()?
+            .join(inner?)
+            .canonicalize()
+            .ok()
+    });
+    projects.filter(|other| other != project).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,6 +1,7 @@
 //! What Git did between two of its states, as `executor/commands/git_state.sh` prints them. Runs nothing.
 
 use aiex_checkpoints::{GitAction, GitEvent};
+use serde::{Deserialize, Serialize};
 
 /// In the place of a revision.
 const INDEX: &str = "index";
@@ -11,7 +12,7 @@ const OVERLAP: usize = 20;
 /// From and to.
 pub(crate) type Revisions = [String; 2];
 
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct GitState {
     head: String,
     /// Of a merge, rebase or cherry-pick that has stopped: its kind and its commit.
@@ -19,9 +20,11 @@ pub(crate) struct GitState {
     /// The newest first, in both.
     reflog: Vec<ReflogEntry>,
     stashes: Vec<ReflogEntry>,
+    /// Commits of the work itself, made in another worktree. Merging them brings nothing of others.
+    own: Vec<String>,
 }
 
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct ReflogEntry {
     commit: String,
     parents: Vec<String>,
@@ -37,6 +40,7 @@ impl GitState {
         for line in lines.lines() {
             match Vec::from_iter(line.splitn(5, '\t'))[..] {
                 ["head", commit] => commit.clone_into(&mut state.head),
+                ["own", commit] => state.own.push(commit.to_owned()),
                 ["pending", kind, commit] => {
                     state.pending = Some((kind.to_owned(), commit.to_owned()));
                 }
@@ -58,6 +62,26 @@ impl GitState {
             }
         }
         state
+    }
+
+    /// Goes back to before this time, or to when the worktree was made. Gives `HEAD` then; `None` without a reflog.
+    pub(crate) fn rewind_to(&mut self, unix_s: i64) -> Option<&str> {
+        let is_earlier = |entry: &ReflogEntry| {
+            entry
+                .time
+                .trim_matches(|letter: char| !letter.is_ascii_digit())
+                .parse()
+                .is_ok_and(|time: i64| time < unix_s)
+        };
+        let at = self
+            .reflog
+            .iter()
+            .position(is_earlier)
+            .or(self.reflog.len().checked_sub(1))?;
+        self.reflog.drain(..at);
+        self.pending = None;
+        self.head.clone_from(&self.reflog[0].commit);
+        Some(&self.head)
     }
 
     /// Where the rebase of this entry started from.
@@ -158,6 +182,14 @@ fn moves_of_head(before: &GitState, after: &GitState) -> Vec<GitEvent<Revisions>
         let is_own = match command {
             "commit" => concludes || entry.action != "commit (merge)",
             "revert" | "am" => true,
+            "cherry-pick" => after.own.contains(&entry.commit),
+            "merge" => after.own.contains(
+                entry
+                    .parents
+                    .get(1)
+                    .filter(|_| !entry.is_fast_forward)
+                    .unwrap_or(&entry.commit),
+            ),
             _ => concludes && entry.action.ends_with("(continue)"),
         };
         let is_rebase = !is_own && command != "commit" && entry.action.ends_with(')');

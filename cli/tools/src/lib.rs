@@ -47,8 +47,8 @@ pub use aiex_contract::{
     ToolOutcome, ToolStatus, UNCHANGED, Verdict, VerdictOutcome, VerdictStep,
 };
 pub use aiex_verification::{
-    FileChange, Grant, SyntaxCheck, SyntaxProblem, VerdictPurpose, migrations::Rehearsal,
-    output_sanitizing::OUTPUT_BYTES_MAX, suite_projects,
+    FileChange, Grant, SyntaxCheck, SyntaxProblem, VerdictPurpose, describe, migrations::Rehearsal,
+    output_sanitizing::OUTPUT_BYTES_MAX, suite_projects, test_changes::TestChangeRule,
 };
 pub use background_commands::BackgroundCommands;
 pub use cancellation::Cancellation;
@@ -57,10 +57,10 @@ pub use confined_directory::{Root, TEXT_BYTES_MAX, TextFile};
 pub use egress::Tunnel;
 pub use error::{Error, Result};
 pub use executor::{
-    Capabilities, CheckupLine, Config, Executor, Hook, HookEvent, HookReport, PreparedCall,
-    ProjectGit, Requested, ServerLaunch, may_hold_secrets, planned_changes,
+    Capabilities, CheckupLine, Config, Executor, GuestWork, Hook, HookEvent, HookReport,
+    PreparedCall, ProjectGit, Requested, ServerLaunch, may_hold_secrets, planned_changes,
 };
-pub use git_directory::main_checkout;
+pub use git_directory::{main_checkout, other_worktrees};
 pub use path::{PATH_BYTES_MAX, WorkspacePath};
 pub use policy::{Attendance, OutsideDirectory, Policy, SharedRepository};
 pub use sandbox::CommandLimits;

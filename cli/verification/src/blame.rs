@@ -1,6 +1,7 @@
 //! Whether a change is to blame for a failed test run: a function from the runs so far to the next run, or the ruling.
 
 mod crashes;
+mod suite_run;
 #[cfg(test)]
 mod tests;
 
@@ -12,10 +13,11 @@ use crate::{
     VerdictPurpose, is_same_failure, is_source_error,
     obstacles::Blocked,
     project_vm::VmStatus,
-    tally::{TalliedTest, Tally, counted, files_of, labels, new_failures, unmatched},
+    tally::{TalliedTest, counted, files_of, labels, new_failures, unmatched},
     telling_line,
 };
 pub use crashes::too_few_pass;
+pub use suite_run::SuiteRun;
 
 /// What `mix test --warnings-as-errors` says after tests that passed; an alias may give that option.
 const ABORTED: &str = "Test suite aborted after successful execution due to warnings";
@@ -23,17 +25,6 @@ const WRONG_OPTION: &str = "** (Mix) Could not invoke task \"test\"";
 const COMPILE_ERROR: &str = "== Compilation error in file ";
 /// In a warm VM, in a new one, without the change, and once more.
 const RUNS_OF_A_FAILURE: u128 = 4;
-
-/// What one `mix test` came to.
-#[derive(Debug, Clone)]
-pub struct SuiteRun {
-    pub status: VmStatus,
-    pub timed_out: bool,
-    pub output: String,
-    pub tally: Tally,
-    /// Recording has slowed a loop of an async test.
-    pub was_slowed: bool,
-}
 
 /// A run to be judged. Paths are relative to its Mix project.
 #[derive(Debug)]
@@ -172,7 +163,7 @@ impl Inquiry<'_> {
         blame.tests.failing_before = labels(open.iter().filter(|test| !new.contains(test)));
         if !blame.counts && !new.is_empty() {
             blame.remark = self.excuse(&new, done)?;
-            blame.counts = blame.remark.is_none();
+            blame.counts = blame.remark.is_none() || self.has_added(&new, done);
         }
         if !blame.counts {
             return obstacle.map_or(Ok(blame), |obstacle| {
@@ -203,6 +194,26 @@ impl Inquiry<'_> {
             blame.tests.new_and_failing = labels(added);
         }
         Ok(blame)
+    }
+
+    /// True when the base lacks one of these tests. Chance does not excuse a new test; being slowed by recording does.
+    fn has_added(&self, failures: &[TalliedTest], done: &Reruns) -> bool {
+        let Some((_, before)) = done.iter().find(|(rerun, _)| rerun.tree == Some(0)) else {
+            return false;
+        };
+        let is_added = |test: &TalliedTest| {
+            test.file
+                .as_ref()
+                .is_some_and(|file| self.changed.contains(file))
+                && before.as_ref().is_none_or(|run| {
+                    run.status.goes_on()
+                        && run.tally.0.iter().all(|old| old.title() != test.title())
+                })
+        };
+        self.purpose != VerdictPurpose::Refactoring
+            && failures
+                .iter()
+                .any(|test| is_added(test) && !(self.run.was_slowed && test.is_async))
     }
 
     /// Recording must not fail a test, as by a time-out. Other failures run again without it anyway.
@@ -359,23 +370,7 @@ impl Inquiry<'_> {
         {
             return Err(Undecided::Blocked(obstacle));
         }
-        // in an umbrella, the compiler's paths are relative to an application
-        let named = output
-            .split(COMPILE_ERROR)
-            .nth(1)
-            .and_then(|rest| rest.split(" ==").next());
-        let has_run = |file: &String| {
-            self.run
-                .tally
-                .0
-                .iter()
-                .any(|test| test.file.as_ref() == Some(file))
-        };
-        let broken = named.and_then(|named| {
-            self.files
-                .iter()
-                .find(|file| std::path::Path::new(file).ends_with(named) && !has_run(file))
-        });
+        let broken = self.run.broken_file(self.files);
         let is_own = broken.is_some_and(|file| {
             self.purpose != VerdictPurpose::Refactoring && self.changed.contains(file)
         });

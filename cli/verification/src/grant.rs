@@ -38,6 +38,8 @@ pub enum Grant {
     File(String),
     /// A need that is not asked about again. A command gets it only if its plan names it.
     Need(Need),
+    /// A test as `FILE: NAME`, or a test file, that may be skipped although it passed before.
+    Skip(String),
 }
 
 impl Grant {
@@ -100,6 +102,7 @@ impl Grant {
         match self {
             Self::Service(port) => Need::Service(*port).consequence(),
             Self::Need(need) => need.consequence(),
+            Self::Skip(test) => format!("skip or exclude {test}"),
             Self::Hook(script) => format!("run {script:?} as a hook, in the sandbox"),
             Self::File(path) => {
                 format!("read {path}, and send its content to the model's provider")
@@ -124,6 +127,7 @@ impl fmt::Display for Grant {
             Self::Check(script) => write!(formatter, "check {script}"),
             Self::Hook(script) => write!(formatter, "hook {script}"),
             Self::File(path) => write!(formatter, "file {path}"),
+            Self::Skip(test) => write!(formatter, "skip {test}"),
             Self::Need(need) => need.fmt(formatter),
         }
     }

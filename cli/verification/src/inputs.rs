@@ -38,6 +38,8 @@ pub enum Input {
     Base(u64),
     /// A test that fails in the base, too. Changes with the base.
     OldFailure(String),
+    /// A test of the file that was skipped or excluded. Never changes.
+    SkippedTest(String),
 }
 
 impl std::fmt::Display for Input {
@@ -54,6 +56,7 @@ impl std::fmt::Display for Input {
             Self::Modules => out.write_str("the list of modules"),
             Self::Directory(path) => write!(out, "the list of files in ./{path}"),
             Self::OtherFiles => out.write_str("a file that a program or a NIF may read"),
+            Self::SkippedTest(name) => out.write_str(name),
             Self::Base(_) | Self::OldFailure(_) => out.write_str("the base"),
         }
     }
@@ -72,6 +75,7 @@ impl Input {
             | Self::OtherFiles
             | Self::Base(_)
             | Self::OldFailure(_)
+            | Self::SkippedTest(_)
             | Self::Modules
             | Self::File(_)
             | Self::Directory(_) => None,
@@ -127,7 +131,7 @@ impl Inputs {
         match input {
             Input::Environment => self.environment,
             Input::OtherFiles => self.other_files,
-            Input::Base(_) => 0,
+            Input::Base(_) | Input::SkippedTest(_) => 0,
             Input::OldFailure(_) => self.base,
             Input::Declarations(module) => of_module(module, |module| {
                 let code = module.functions.iter().map(|function| function.hash);

@@ -12,6 +12,8 @@ const REPORT_TIME_MAX: Duration = Duration::from_secs(10);
 pub struct SuiteRequest {
     /// Of the files that Mix would run, only these do; empty for all.
     pub files: Vec<String>,
+    /// Of their tests, only those with these names run; empty for all.
+    pub tests: Vec<String>,
     /// For `mix test`, as they are.
     pub arguments: Vec<String>,
     /// Unless the project or an argument sets another.
@@ -24,6 +26,8 @@ pub struct SuiteRequest {
     pub kept: Vec<(String, String)>,
     /// The files are loaded one by one, so that their modules start in that order.
     pub in_order: bool,
+    /// The project's formatters are left out, so that their report stays that of the tests step.
+    pub is_extra: bool,
     /// Prints [`crate::project_vm::PROGRESS`] lines.
     pub shows_progress: bool,
     pub limit: Duration,
@@ -40,6 +44,7 @@ impl SuiteRequest {
                 .map(|word| format!("{ARGUMENT}{word}")),
         );
         fields.extend(self.files.iter().map(|path| format!("{FILE}{path}")));
+        fields.extend(self.tests.iter().map(|name| format!("test {name}")));
         fields.extend(self.seed.map(|seed| format!("seed {seed}")));
         fields.extend(
             self.partition
@@ -52,6 +57,7 @@ impl SuiteRequest {
                 .iter()
                 .map(|(path, token)| format!("kept {token} {path}")),
         );
+        fields.extend(self.is_extra.then(|| "extra".to_owned()));
         fields.extend(self.in_order.then(|| "in_order".to_owned()));
         fields.extend(self.shows_progress.then(|| "progress".to_owned()));
         fields

@@ -39,6 +39,15 @@ impl Tally {
         failed.cloned().collect()
     }
 
+    /// With the excluded ones.
+    pub fn skipped(&self) -> Vec<TalliedTest> {
+        self.0
+            .iter()
+            .filter(|test| test.is_skipped())
+            .cloned()
+            .collect()
+    }
+
     pub fn passed(&self) -> usize {
         self.0.iter().filter(|it| it.has_passed()).count()
     }
@@ -46,7 +55,7 @@ impl Tally {
     /// `1 doctest, 2 tests, 0 failures`, of those that ran.
     pub fn summary(&self) -> String {
         let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
-        let is_left_out = |it: &&TalliedTest| it.state == "skipped" || it.state == "excluded";
+        let is_left_out = |it: &&TalliedTest| it.is_skipped();
         for test in self.0.iter().filter(|it| !is_left_out(it)) {
             *kinds.entry(test.kind()).or_default() += 1;
         }
@@ -63,6 +72,36 @@ impl Tally {
 }
 
 impl TalliedTest {
+    /// As far as the test map knows it.
+    pub fn skipped(file: &str, name: &str) -> Self {
+        Self {
+            file: Some(file.to_owned()),
+            name: name.to_owned(),
+            state: "skipped".to_owned(),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn without_failure(&self) -> Self {
+        let state = if self.has_failed() {
+            "passed"
+        } else {
+            &self.state
+        };
+        Self {
+            state: state.to_owned(),
+            ..self.clone()
+        }
+    }
+
+    fn is_skipped(&self) -> bool {
+        self.state == "skipped" || self.state == "excluded"
+    }
+
+    pub fn is_in(&self, files: &[String]) -> bool {
+        self.file.as_ref().is_some_and(|file| files.contains(file))
+    }
+
     pub fn has_failed(&self) -> bool {
         self.state == "failed" || self.state == "invalid"
     }
@@ -81,16 +120,18 @@ impl TalliedTest {
         format!("{}: {}", self.file.as_deref().unwrap_or("?"), self.name)
     }
 
-    /// Doctests are numbered through their module, so a new one renames those after it.
     pub fn is_same_test(&self, other: &Self) -> bool {
-        let title = |it: &Self| {
-            it.name
-                .rsplit_once(" (")
-                .filter(|_| it.kind() == "doctest")
-                .map_or(&*it.name, |it| it.0)
-                .to_owned()
-        };
-        self.file == other.file && title(self) == title(other)
+        self.file == other.file && self.title() == other.title()
+    }
+
+    /// Doctests are numbered through their module, so a new one renames those after it.
+    pub(crate) fn title(&self) -> &str {
+        let numbered = self
+            .name
+            .starts_with("doctest ")
+            .then(|| self.name.rsplit_once(" ("))
+            .flatten();
+        numbered.map_or(&self.name, |(title, _)| title)
     }
 
     /// The same test, with the same exception or at the same assertion.

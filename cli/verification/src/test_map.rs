@@ -77,6 +77,12 @@ impl PassedFile {
         })
     }
 
+    #[must_use]
+    pub fn with_skipped(mut self, names: impl Iterator<Item = String>) -> Self {
+        self.shared.extend(names.map(Input::SkippedTest));
+        self
+    }
+
     /// The record then holds only against the same base.
     #[must_use]
     pub fn with_old_failures(mut self, labels: Vec<String>) -> Self {
@@ -229,12 +235,37 @@ impl TestMap {
 
     /// By test file, the tests that are known to fail now as in the base.
     pub fn old_failures(&self, now: &Inputs) -> BTreeMap<&str, Vec<String>> {
+        self.noted(now, |input| {
+            if let Input::OldFailure(label) = input {
+                Some(label)
+            } else {
+                None
+            }
+        })
+    }
+
+    /// By test file, the names of the tests that are known to be skipped or excluded now.
+    pub fn skipped_tests(&self, now: &Inputs) -> BTreeMap<&str, Vec<String>> {
+        self.noted(now, |input| {
+            if let Input::SkippedTest(name) = input {
+                Some(name)
+            } else {
+                None
+            }
+        })
+    }
+
+    fn noted(
+        &self,
+        now: &Inputs,
+        text_of: fn(&Input) -> Option<&String>,
+    ) -> BTreeMap<&str, Vec<String>> {
         let is_same = self.compared(now);
         let mut found = BTreeMap::<_, Vec<_>>::new();
         for (path, records) in &self.records {
             let holding = records.iter().find(|record| record.holds(&is_same));
             for at in holding.into_iter().flat_map(TestRecord::inputs) {
-                if let Input::OldFailure(label) = &self.inputs[at].0 {
+                if let Some(label) = text_of(&self.inputs[at].0) {
                     found.entry(path.as_str()).or_default().push(label.clone());
                 }
             }

@@ -145,7 +145,7 @@ impl WorkerRun {
         let mut grants: Vec<Grant> =
             serde_json::from_value(self.work.request.grants.clone()).unwrap_or_default();
         grants.retain(|it| {
-            matches!(it, Grant::Check(_))
+            matches!(it, Grant::Check(_) | Grant::Skip(_))
                 || self.launch.is_private && matches!(it, Grant::Service(_) | Grant::Variable(_))
         });
         // they run nothing that the project's tests could not, and a program's task has nobody to ask

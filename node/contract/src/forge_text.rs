@@ -139,7 +139,15 @@ pub fn verdict(verdict: &Verdict) -> String {
                 .unwrap_or_default()
         );
         if let Some(findings) = step.findings() {
-            more += &format!("\n{}", block(&format!("{findings:.DETAIL_CHARS_MAX$}")));
+            let at = if step.name == crate::TEST_CHANGES_STEP {
+                0
+            } else {
+                more.len()
+            };
+            more.insert_str(
+                at,
+                &format!("\n{}", block(&format!("{findings:.DETAIL_CHARS_MAX$}"))),
+            );
         }
         if let Some(tests) = &step.tests {
             more += &list("Failing tests", &Vec::from_iter(tests.counted().cloned()));

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// How far an edit was verified, rung by rung.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
-    /// In order: "parse", "format", "compile", "tests", "migrations" if there are some, then the project's own checks, each named by its command.
+    /// In order: "parse", "format", "compile", "tests", "migrations" and "test changes" if there are some, then the project's own checks, each named by its command.
     pub steps: Vec<VerdictStep>,
     /// Given by a VM that had run the project before, or without some tests. The turn then ends with a check in a new VM.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

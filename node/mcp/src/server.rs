@@ -36,6 +36,16 @@ pub type ToolReply = Result<String, String>;
 pub trait Toolbox: Send + Sync + 'static {
     fn tools(&self) -> Vec<OfferedTool>;
 
+    /// For the model's prompt; some clients show it no tool until it searches for one.
+    fn instructions(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// True for a tool that is not read-only, but overwrites nothing and stays on this machine.
+    fn is_harmless(&self, _name: &str) -> bool {
+        false
+    }
+
     /// Runs one of [`Toolbox::tools`]. The future is dropped when the client cancels.
     fn call(&self, name: &str, arguments: Value) -> impl Future<Output = ToolReply> + Send;
 }
@@ -81,8 +91,10 @@ struct McpServer<T>(Arc<T>);
 
 impl<T: Toolbox> ServerHandler for McpServer<T> {
     fn get_info(&self) -> ServerConfig {
-        ServerConfig::new(ServerCapabilities::builder().enable_tools().build())
-            .with_server_info(identity())
+        let mut info = ServerConfig::new(ServerCapabilities::builder().enable_tools().build())
+            .with_server_info(identity());
+        info.instructions = self.0.instructions().map(str::to_owned);
+        info
     }
 
     async fn list_tools(
@@ -92,8 +104,13 @@ impl<T: Toolbox> ServerHandler for McpServer<T> {
     ) -> Result<ListToolsResult, ErrorData> {
         let tools = self.0.tools().into_iter().map(|tool| {
             let schema = tool.input_schema.as_object().cloned().unwrap_or_default();
-            Tool::new(tool.name, tool.description, schema)
-                .with_annotations(ToolAnnotations::new().read_only(tool.read_only))
+            let is_harmless = tool.read_only || self.0.is_harmless(tool.name);
+            Tool::new(tool.name, tool.description, schema).with_annotations(
+                ToolAnnotations::new()
+                    .read_only(tool.read_only)
+                    .destructive(!is_harmless)
+                    .open_world(!is_harmless),
+            )
         });
         Ok(ListToolsResult::with_all_items(tools.collect())
             .with_ttl_ms(LIST_VALID_MS)

@@ -121,6 +121,7 @@ pub(crate) fn verdict(
         let mut host = starting.ready().await?;
         let answered = host.verify(Requested {
             in_copy: true,
+            test_changes: workplace.settings.test_changes(),
             ..Requested::new(VerdictPurpose::Request, base)
         })?;
         let verdict = invocation

@@ -16,6 +16,9 @@ impl Executor {
 
     /// Without a session, it is Git's `HEAD`.
     pub fn base(&self) -> BaseTree {
+        if let Some(guest) = &self.memory().guest {
+            return guest.base.clone();
+        }
         let of_commit = || self.git().base_since("HEAD").unwrap_or_default();
         let Some(record) = self.session_record() else {
             return of_commit();

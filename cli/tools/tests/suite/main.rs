@@ -21,5 +21,6 @@ mod random_edits;
 mod resident_vm;
 mod sandbox;
 mod session_base;
+mod test_changes;
 mod test_map;
 mod verification;

@@ -85,3 +85,42 @@ fn only_what_can_have_seen_an_edit_is_compiled() {
         );
     }
 }
+
+#[test]
+fn an_umbrella_compiles_only_the_edited_file_too() {
+    let project = Project::bare();
+    let mix = |name, options| {
+        format!(
+            "defmodule {name} do\nuse Mix.Project\ndef project, do: [version: \"1.0.0\", {options}]\nend\n"
+        )
+    };
+    project.put(".gitignore", "/runs\n");
+    project.put("mix.exs", &mix("All", r#"apps_path: "apps""#));
+    project.put("apps/a/mix.exs", &mix("A", "app: :a"));
+    project.put(
+        "apps/b/mix.exs",
+        &mix("B", "app: :b, deps: [{:a, in_umbrella: true}]"),
+    );
+    let lib = "apps/a/lib/rates.ex";
+    project.put(lib, RATES);
+    project.put("apps/b/lib/note.ex", &NOTE.replace("runs", "../../runs"));
+    project.put("apps/b/lib/user.ex", USER);
+    project.put("apps/b/test/rates_test.exs", TEST);
+    project.put("apps/b/test/test_helper.exs", "ExUnit.start()");
+    assert_eq!(
+        save(&project, lib, "", "# new\n"),
+        (false, "mix test".into())
+    );
+    assert_eq!(
+        save(&project, lib, ":body1", ":body2"),
+        (true, String::new())
+    );
+    assert_eq!(
+        save(&project, lib, ":body2", "hd([:body1])"),
+        (false, String::new())
+    );
+    assert_eq!(
+        save(&project, lib, "early1", "early2"),
+        (true, "mix".into())
+    );
+}

@@ -1,6 +1,7 @@
 //! Tables of runs, and the ruling that each leads to.
 
 use super::*;
+use crate::tally::Tally;
 use serde_json::json;
 
 /// Words such as `a:ok`, `a:red` or `a:crash` for the one test of a file; or how the whole run ended.

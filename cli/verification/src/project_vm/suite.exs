@@ -24,12 +24,14 @@ defmodule Aiex.Suite do
       root: File.cwd!(),
       results: results,
       files: Enum.map(all.("file"), &Path.expand/1),
+      tests: for(name <- all.("test"), do: {:test, name}),
       arguments: all.("argument"),
       seeds: all.("seed"),
       partition: List.first(all.("partition")),
       report_after_ms: String.to_integer(hd(all.("report_after_ms"))),
       token: List.first(all.("record")),
       kept: all.("kept"),
+      extra?: ["extra"] in pairs,
       in_order?: ["in_order"] in pairs,
       progress?: ["progress"] in pairs
     }
@@ -120,7 +122,12 @@ defmodule Aiex.Suite do
     all? = request.files == [] or options[:cover]
     files = if all?, do: matched, else: Enum.filter(matched, &(Path.expand(&1) in wanted))
     SuiteFiles.begin(files, options)
+
+    if request.tests != [] and !options[:cover],
+      do: ExUnit.configure(exclude: [:test], include: request.tests)
+
     formatters = Application.get_env(:ex_unit, :formatters, [ExUnit.CLIFormatter])
+    formatters = if request.extra?, do: [ExUnit.CLIFormatter], else: formatters
     Application.put_env(:ex_unit, :formatters, Enum.uniq([Aiex.ResultLines | formatters]))
     tracers = Code.get_compiler_option(:tracers)
     Code.put_compiler_option(:tracers, Enum.uniq([SuiteFiles | tracers]))

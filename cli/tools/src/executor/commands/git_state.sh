@@ -1,6 +1,6 @@
 #!/bin/sh
 # Writes what tells, in a comparison, how Git has moved the working tree: see git_events.rs.
-# usage: git_state.sh SCRATCH
+# usage: git_state.sh SCRATCH [START OF THE WORK]
 set -eu
 exec >"$1/state"
 commit() { git rev-parse --quiet --verify "$1^{commit}"; }
@@ -17,3 +17,6 @@ pending merge MERGE_HEAD
 if [ -d "$own/rebase-merge" ] || [ -d "$own/rebase-apply" ]; then pending rebase REBASE_HEAD; fi
 entries reflog HEAD 2000
 if commit refs/stash >/dev/null; then entries stash refs/stash 1000; fi
+if [ $# -gt 1 ] && address=$(git config user.email); then
+  git log --since="@$2" --max-count=1000 --fixed-strings --author="<$address>" --format='own%x09%H' HEAD --
+fi

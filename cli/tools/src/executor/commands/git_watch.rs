@@ -22,7 +22,9 @@ const APPLIED_MAX: usize = 20;
 pub(in crate::executor) struct GitWatch<'w> {
     git: ProjectGit<'w>,
     job: Job,
-    before: GitState,
+    pub(super) before: GitState,
+    /// When the work began, if it may have commits in other worktrees.
+    pub(super) began_unix_s: Option<i64>,
 }
 
 impl<'w> ProjectGit<'w> {
@@ -30,14 +32,19 @@ impl<'w> ProjectGit<'w> {
     pub(in crate::executor) fn watch(self) -> Option<GitWatch<'w>> {
         let job = self.personal_git().ok()?.job;
         Some(GitWatch {
-            before: self.state(&job).ok()?,
+            before: self.state(&job, None).ok()?,
+            began_unix_s: None,
             git: self,
             job,
         })
     }
 
-    fn state(&self, job: &Job) -> Result<GitState> {
-        let (finished, exchange) = self.run_git_script(job.clone(), STATE, Vec::new())?;
+    fn state(&self, job: &Job, began_unix_s: Option<i64>) -> Result<GitState> {
+        let (finished, exchange) = self.run_git_script(
+            job.clone(),
+            STATE,
+            began_unix_s.iter().map(i64::to_string).collect(),
+        )?;
         output_of(finished).map(|_| GitState::read(&exchange.text("state").unwrap_or_default()))
     }
 }
@@ -45,7 +52,7 @@ impl<'w> ProjectGit<'w> {
 impl GitWatch<'_> {
     /// `None` when Git has done nothing. Applying a stash leaves no trace, so it is looked for only on request.
     pub(in crate::executor) fn finish(&self, may_apply_stash: bool) -> Result<Option<GitReport>> {
-        let mut events = between(&self.before, &self.git.state(&self.job)?);
+        let mut events = between(&self.before, &self.git.state(&self.job, self.began_unix_s)?);
         let mut room = 0..if may_apply_stash { APPLIED_MAX } else { 0 };
         events.retain(|event| event.action != GitAction::MaybeApplied || room.next().is_some());
         if events

@@ -52,6 +52,8 @@ pub(super) enum CopyPurpose {
     /// The runs of one generated test file, which share a VM.
     Generated,
     Trial,
+    /// The present code with the base's tests.
+    OldTests,
     /// Shown where it stands, not at the project's own place.
     Elsewhere,
     /// A verdict that nobody was asked about; it may need a trial beside it.
@@ -64,6 +66,7 @@ impl CopyPurpose {
     const fn name(self) -> &'static str {
         match self {
             Self::Trial => "copy",
+            Self::OldTests => "old-tests",
             Self::Generated => "generated",
             Self::Elsewhere => "elsewhere",
             Self::Check => "check",
@@ -173,6 +176,10 @@ impl Executor {
     /// A tree of the base: what is wrong there, the change did not bring.
     pub(super) fn copy_before(&self, tree: &Overlay) -> Result<Copy> {
         self.copy_with(CopyPurpose::Trial, tree)
+    }
+
+    pub(super) fn copy_with_tests(&self, tests: &Overlay) -> Result<Copy> {
+        self.copy_with(CopyPurpose::OldTests, tests)
     }
 
     /// Where commands see the project, or a copy. That is shown at the project's own place where possible: same paths in
@@ -363,7 +370,7 @@ impl Executor {
             place: place.map_err(failed)?,
             purpose,
             has_dependencies: false.into(),
-            is_new: overlay.is_empty().into(),
+            is_new: (overlay.is_empty() || purpose == CopyPurpose::OldTests).into(),
             older_dependencies: ReplacedDependencies { tools: self }.of_tree(overlay),
         };
         fs::create_dir(copy.tree())

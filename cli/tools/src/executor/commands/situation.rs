@@ -42,7 +42,12 @@ impl Executor {
             self.grants()
                 .granted
                 .iter()
-                .filter(|it| !matches!(it, Grant::Prefix(_) | Grant::Hook(_) | Grant::File(_)))
+                .filter(|it| {
+                    !matches!(
+                        it,
+                        Grant::Prefix(_) | Grant::Hook(_) | Grant::File(_) | Grant::Skip(_)
+                    )
+                })
                 .map(Grant::to_string),
         );
         said.extend(

@@ -3,6 +3,7 @@
 mod affected_projects;
 mod affected_tests;
 mod broken_project;
+mod changed_tests;
 mod closed_sources;
 mod compile;
 mod existing_tests;
@@ -27,8 +28,8 @@ use aiex_verification::{STEPS, inputs::tree_hash, is_elixir, obstacles::Blocked,
 
 use super::super::Executor;
 use crate::{
-    BaseTree, FileChange, Obstacle, StepStatus, ToolStatus, Verdict, VerdictOutcome,
-    VerdictPurpose, VerdictStep,
+    BaseTree, FileChange, Obstacle, StepStatus, TestChangeRule, ToolStatus, Verdict,
+    VerdictOutcome, VerdictPurpose, VerdictStep,
     access_log::AccessLog,
     error::{Error, Result},
     path::WorkspacePath,
@@ -55,6 +56,7 @@ pub struct Requested {
     /// The project's code runs in a copy, and cannot write the tree.
     pub in_copy: bool,
     pub tests: crate::TestOptions,
+    pub test_changes: TestChangeRule,
 }
 
 impl Requested {
@@ -65,6 +67,7 @@ impl Requested {
             paths: Vec::new(),
             claim: Vec::new(),
             in_copy: false,
+            test_changes: TestChangeRule::Ignore,
             tests: crate::TestOptions::default(),
         }
     }
@@ -120,6 +123,7 @@ impl Executor {
             VerdictPurpose::Request
         };
         let mut requested = Requested::new(purpose, self.base());
+        requested.test_changes = self.rule_for_tests();
         for text in wanted
             .paths
             .iter()
@@ -179,8 +183,21 @@ impl Executor {
             )
         };
         requested.paths = changes.iter().map(|change| change.path.clone()).collect();
+        if !terms.put_back {
+            requested.test_changes = self.rule_for_tests();
+        }
         requested.claim.clone_from(&terms.claim);
         self.verify_in_place(&requested, trail)
+    }
+
+    /// A command such as `update tests` changes them because the person said so.
+    fn rule_for_tests(&self) -> TestChangeRule {
+        let memory = self.memory();
+        if memory.is_free_request || memory.session.is_none() {
+            TestChangeRule::Enforce
+        } else {
+            TestChangeRule::Ignore
+        }
     }
 
     /// Gives the verdict on the working tree.
@@ -205,6 +222,7 @@ impl Executor {
         let mut verdict = executor.verify_in_place(
             &Requested {
                 paths: projects,
+                test_changes: TestChangeRule::Enforce,
                 ..Requested::new(VerdictPurpose::Delivery, base)
             },
             trail,

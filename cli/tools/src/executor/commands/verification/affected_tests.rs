@@ -140,12 +140,7 @@ impl Verifier<'_> {
                 project,
                 files: &left,
             };
-            let limit = self
-                .tools
-                .config
-                .policy
-                .tests_limit()
-                .saturating_sub(summary.spent);
+            let limit = self.tests_limit(summary.spent);
             let FinishedRun {
                 answer,
                 run,
@@ -154,6 +149,11 @@ impl Verifier<'_> {
             } = self.run_round(suite, &round, limit, trail)?;
             summary.spent += Duration::from_millis(answer.finished.duration_ms);
             summary.add(&run.tally, &report);
+            self.ran
+                .borrow_mut()
+                .entry(project.clone())
+                .or_default()
+                .add(&run.tally, &report);
             summary
                 .withheld
                 .extend(withheld_variables(&answer.needs(), self.tools));
@@ -197,7 +197,12 @@ impl Verifier<'_> {
         match left.first().filter(|_| !answer.finished.timed_out) {
             None => Blocked::tests_out_of_time(
                 &finished,
-                self.tools.config.policy.tests_limit().as_secs(),
+                self.tools
+                    .config
+                    .policy
+                    .tests_limit()
+                    .min(self.stopwatch.elapsed())
+                    .as_secs(),
             ),
             Some(file) => Blocked::new(
                 format!("{finished}: mix test ended without running {file}"),
@@ -215,16 +220,12 @@ impl Verifier<'_> {
     ) -> Result<FinishedRun> {
         let echo = self.requested.tests.echo.clone();
         let mut request = self.suite_request(round.project, round.files);
+        request.is_extra = false;
         request.limit = limit;
         request.shows_progress = echo.is_none();
         request.token = suite.layout.can_record.then(unique_name);
         if self.is_warm() && self.may_be_quick() {
-            request.kept.extend(round.files.iter().filter_map(|file| {
-                let token = suite
-                    .kept
-                    .token(round.project.child(file).as_str(), &suite.now)?;
-                Some((file.clone(), token.to_owned()))
-            }));
+            request.kept = suite.kept_of(round.files);
         }
         let tree = self.tools.tree_signature();
         let tools = Executor {

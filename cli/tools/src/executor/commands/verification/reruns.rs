@@ -102,7 +102,7 @@ impl Verifier<'_> {
     }
 
     /// A file that the tree lacks may be any of those that are gone since, so they run in its place.
-    fn run_in_base(
+    pub(super) fn run_in_base(
         &self,
         project: &WorkspacePath,
         tree: &Overlay,
@@ -171,13 +171,14 @@ impl Verifier<'_> {
             files,
             arguments: options.words(project),
             seed: Some(self.seed()),
+            is_extra: true,
             partition: self
                 .tools
                 .config
                 .variables
                 .get("MIX_TEST_PARTITION")
                 .cloned(),
-            limit: self.tools.config.policy.tests_limit(),
+            limit: self.tests_limit(std::time::Duration::ZERO),
             ..SuiteRequest::default()
         }
     }
@@ -219,7 +220,7 @@ pub(super) fn suite_run(answer: &MixAnswer) -> SuiteRun {
 }
 
 /// Those of the paths that lie in a project, relative to it.
-fn within<'p>(
+pub(super) fn within<'p>(
     project: &WorkspacePath,
     paths: impl Iterator<Item = &'p String>,
 ) -> BTreeSet<String> {

@@ -53,6 +53,19 @@ pub(super) struct Suite {
     machine: String,
 }
 
+impl Suite {
+    /// Those of these files that need not be compiled, each with its token.
+    pub(super) fn kept_of(&self, files: &[String]) -> Vec<(String, String)> {
+        let kept = files.iter().filter_map(|file| {
+            let token = self
+                .kept
+                .token(self.project.child(file).as_str(), &self.now)?;
+            Some((file.clone(), token.to_owned()))
+        });
+        kept.collect()
+    }
+}
+
 impl Verifier<'_> {
     pub(super) fn suite(
         &self,
@@ -165,6 +178,7 @@ impl Verifier<'_> {
         if let Some(mut run) = run.filter(|_| !answer.finished.broke_rules) {
             run.add_unread(|path| suite.layout.is_data(path), &suite.map.read_files());
             let mut compiled = BTreeMap::new();
+            let skipped = finished.run.tally.skipped();
             for (file, outcome) in &finished.report.files {
                 let (FileOutcome::Passed { duration_ms } | FileOutcome::Failed { duration_ms }) =
                     *outcome
@@ -184,6 +198,10 @@ impl Verifier<'_> {
                 else {
                     continue;
                 };
+                let own = skipped
+                    .iter()
+                    .filter(|test| test.file.as_ref() == Some(file));
+                let record = record.with_skipped(own.map(|test| test.name.clone()));
                 compiled.extend(run.compiled.remove_entry(&path));
                 if matches!(outcome, FileOutcome::Passed { .. }) {
                     passed.push(record);
@@ -299,12 +317,12 @@ impl Verifier<'_> {
     }
 }
 
-fn file_name(project: &WorkspacePath) -> String {
+pub(super) fn file_name(project: &WorkspacePath) -> String {
     parts_hash(&[project.as_str()])[..32].to_owned()
 }
 
 /// By a rename, which follows no link: a directory that the person names may lie in the project.
-fn save(file: &Path, bytes: &[u8]) {
+pub(super) fn save(file: &Path, bytes: &[u8]) {
     let directory = file.parent().unwrap_or(file);
     if !directory.exists() {
         create_private(directory).ok();

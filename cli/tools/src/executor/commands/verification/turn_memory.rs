@@ -20,6 +20,7 @@ pub(in crate::executor) struct TurnMemory {
     /// A worker's base, with its store.
     pub(in crate::executor) sent_tree:
         Option<(aiex_checkpoints::Config, aiex_checkpoints::ObjectId)>,
+    pub(in crate::executor) guest: Option<super::super::guest_work::GuestCall>,
     pub(in crate::executor) session: Option<SessionRecord>,
     pub(in crate::executor) is_free_request: bool,
     /// Test files as the request names them.

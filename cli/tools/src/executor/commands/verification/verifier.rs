@@ -2,7 +2,11 @@
 //!
 //! A VM that has run the project before gives the verdict sooner. What fails there is tried again in a new one.
 
-use std::cell::Cell;
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeMap,
+    time::Duration,
+};
 
 use aiex_checkpoints::{Blob, Overlay};
 use aiex_contract::MIGRATIONS_STEP;
@@ -12,7 +16,10 @@ use aiex_verification::{
     skip_rest, stop_at,
 };
 
-use super::{super::super::Executor, MixFormatter, Requested, migrations::MigrationRunner};
+use super::{
+    super::super::Executor, MixFormatter, Requested, changed_tests::PresentRuns,
+    migrations::MigrationRunner,
+};
 use crate::{
     FileChange, Obstacle, StepStatus, Verdict, VerdictPurpose, VerdictStep, WorkspacePath,
     access_log::AccessLog, clock::Stopwatch, digest::parts_hash, lock::Lock,
@@ -37,6 +44,8 @@ pub(super) struct Verifier<'v> {
     pub(super) check_again: Cell<bool>,
     /// Decided by the first VM that compiles.
     pub(super) is_warm: Cell<Option<bool>>,
+    /// By Mix project.
+    pub(super) ran: RefCell<BTreeMap<WorkspacePath, PresentRuns>>,
     pub(super) stopwatch: Stopwatch,
 }
 
@@ -48,6 +57,7 @@ impl<'v> Verifier<'v> {
             check_again: Cell::new(changes.iter().any(|change| change.after.is_none())),
             runs_whole: Cell::new(false),
             failed_warm: Vec::new(),
+            ran: RefCell::default(),
             is_warm: Cell::new(None),
             stopwatch: Stopwatch::start(),
             tools,
@@ -150,9 +160,15 @@ impl<'v> Verifier<'v> {
         }
         let tests = self.tests_step(&builds, trail)?;
         let is_repeated = self.is_warm() && tests.status == StepStatus::Failed;
+        let is_last = !self.is_warm()
+            && tests.status != StepStatus::Failed
+            && tests.tests.iter().all(|tests| tests.files.deferred == 0);
         steps.push(tests);
         if !is_repeated {
             steps.extend(MigrationRunner { tools }.migrations_step(self, trail));
+        }
+        if is_last {
+            steps.extend(self.test_changes_step(&builds, trail));
         }
         Ok(())
     }
@@ -235,7 +251,29 @@ impl<'v> Verifier<'v> {
         !self.files.is_empty() && self.files == self.tools.file_hashes_with(&self.requested.base)
     }
 
+    /// What is left for a run of tests, of the setting and of the time that another agent waits.
+    pub(super) fn tests_limit(&self, spent: Duration) -> Duration {
+        let patience = self
+            .tools
+            .memory()
+            .guest
+            .as_ref()
+            .map_or(Duration::MAX, |guest| {
+                guest.limit.saturating_sub(guest.waited.elapsed())
+            });
+        self.tools
+            .config
+            .policy
+            .tests_limit()
+            .saturating_sub(spent)
+            .min(patience)
+    }
+
     fn hash_of(&self, tree: &Overlay) -> u64 {
+        tree_hash(&self.files_of(tree))
+    }
+
+    pub(super) fn files_of(&self, tree: &Overlay) -> FileHashes {
         let mut files = self.files.clone();
         for (path, blob) in tree {
             match blob {
@@ -249,6 +287,6 @@ impl<'v> Verifier<'v> {
                 None => files.remove(path),
             };
         }
-        tree_hash(&files)
+        files
     }
 }

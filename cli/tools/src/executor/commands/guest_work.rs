@@ -1,0 +1,222 @@
+//! The work of another agent's session, of which only the start and the stops are seen.
+//!
+//! The time between two of them is one step, as a command is. So what Git brought meanwhile is nobody's work.
+
+use std::{fs, path::PathBuf, time::Duration};
+
+use aiex_checkpoints::{
+    BaseTree, Checkpoints, Evidence, Overlay, Retention, TakeBackScope, WorkStep,
+};
+use aiex_verification::inputs::tree_hash;
+use serde::{Deserialize, Serialize};
+
+use super::super::Executor;
+use crate::{
+    Error, Result,
+    clock::{Stopwatch, today_ms, unique_name},
+    digest::parts_hash,
+    git_events::GitState,
+    lock::Lock,
+};
+
+/// Apart from the person's checkpoints, where `undo` would meet these steps.
+const STORE: &str = "guest-checkpoints";
+
+/// Its work in this working tree.
+pub struct GuestWork<'g> {
+    tools: &'g Executor,
+    store: aiex_checkpoints::Config,
+    file: PathBuf,
+    record: GuestRecord,
+    _lock: Lock,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct GuestRecord {
+    steps: Vec<WorkStep>,
+    open: Option<WorkStep>,
+    /// When that step began.
+    git: Option<GitState>,
+    /// A part of the work is in no step.
+    has_gap: bool,
+}
+
+/// What the next `verify` goes by.
+#[derive(Debug)]
+pub(in crate::executor) struct GuestCall {
+    pub(in crate::executor) base: BaseTree,
+    pub(super) waited: Stopwatch,
+    pub(super) limit: Duration,
+}
+
+impl Executor {
+    /// # Errors
+    /// When the state directory cannot be written.
+    pub fn guest_work(&self, session: &str) -> Result<GuestWork<'_>> {
+        let directory = self.session_directory("guests", session)?;
+        let file = directory.join("work");
+        Ok(GuestWork {
+            _lock: Lock::wait(&directory.join("lock"))?,
+            record: serde_json::from_slice(&fs::read(&file).unwrap_or_default())
+                .unwrap_or_default(),
+            store: aiex_checkpoints::Config {
+                root: self.config.project_root.clone(),
+                store: self.config.state_dir.join(STORE),
+                hidden: self
+                    .config
+                    .policy
+                    .hidden
+                    .iter()
+                    .flat_map(fs::canonicalize)
+                    .collect(),
+            },
+            tools: self,
+            file,
+        })
+    }
+}
+
+impl GuestWork<'_> {
+    /// The working tree becomes the base.
+    ///
+    /// # Errors
+    /// When the tree cannot be stored.
+    pub fn begin(mut self) -> Result<()> {
+        self.record.git = self.tools.git().watch().map(|watch| watch.before);
+        self.open_step(&Overlay::new())?;
+        self.save()?;
+        self.checkpoints()?
+            .prune(Retention::default())
+            .map_err(unstored)
+    }
+
+    /// Has `verify` compare with this work's base, and end its tests within `limit`. Gives a hash of all that its verdict
+    /// depends on, or `None` when there is no work. Starts no VM.
+    ///
+    /// # Errors
+    /// When the tree cannot be stored.
+    pub fn prepare_verdict(
+        mut self,
+        began_unix_s: Option<i64>,
+        limit: Duration,
+    ) -> Result<Option<String>> {
+        let waited = Stopwatch::start();
+        if self.record.open.is_none() {
+            self.begin_late(began_unix_s)?;
+        }
+        self.close_step(began_unix_s)?;
+        self.open_step(&Overlay::new())?;
+        self.save()?;
+        let mut base = self
+            .checkpoints()?
+            .base_of_steps(&self.record.steps)
+            .map_err(unstored)?;
+        base.is_whole &= !self.record.has_gap;
+        if base.is_working_tree() {
+            return Ok(None);
+        }
+        let files = self.tools.file_hashes_with(&base);
+        // a tree that is too large to know is never the same
+        let tree = if files.is_empty() {
+            unique_name()
+        } else {
+            tree_hash(&files).to_string()
+        };
+        let granted = format!("{:?}", self.tools.grants().granted);
+        let key = parts_hash(&[&tree, &granted, &format!("{base:?}")]);
+        self.tools.memory().guest = Some(GuestCall {
+            base,
+            waited,
+            limit,
+        });
+        Ok(Some(key))
+    }
+
+    /// In a worktree that the session has entered since, the base is the commit that was checked out then.
+    fn begin_late(&mut self, began_unix_s: Option<i64>) -> Result<()> {
+        self.record.git = self.tools.git().watch().map(|watch| watch.before);
+        let commit = self
+            .record
+            .git
+            .as_mut()
+            .zip(began_unix_s)
+            .and_then(|(git, time)| git.rewind_to(time));
+        let base = self.tools.git().base_since(commit.unwrap_or("HEAD"));
+        self.record.has_gap = commit.is_none() || base.is_err();
+        self.open_step(
+            &base
+                .unwrap_or_default()
+                .without_work
+                .pop()
+                .unwrap_or_default(),
+        )
+    }
+
+    fn open_step(&mut self, earlier: &Overlay) -> Result<()> {
+        let begun = self
+            .checkpoints()?
+            .begin_at(&unique_name(), earlier)
+            .map_err(unstored)?;
+        self.record.open = Some(WorkStep {
+            number: begun.number,
+            call_id: begun.call_id,
+            scope: TakeBackScope::AlsoUnknown,
+        });
+        Ok(())
+    }
+
+    fn close_step(&mut self, began_unix_s: Option<i64>) -> Result<()> {
+        let mut report = None;
+        let earlier = self.record.git.take();
+        if let Some(mut watch) = self.tools.git().watch() {
+            self.record.git = Some(std::mem::take(&mut watch.before));
+            if let Some(earlier) = earlier {
+                watch.before = earlier;
+                watch.began_unix_s = began_unix_s;
+                // without a report, what Git brought counts as the work
+                report = watch.finish(false).unwrap_or_default();
+            }
+        }
+        let mut store = Checkpoints::open(&self.store, today_ms()).map_err(unstored)?;
+        let step = self.record.open.take();
+        let begun = step.as_ref().and_then(|step| {
+            store
+                .read(step.number)
+                .ok()
+                .filter(|begun| begun.call_id == step.call_id)
+        });
+        let Some(begun) = begun else {
+            self.record.has_gap = true;
+            return Ok(());
+        };
+        let kept = store
+            .finish(
+                &begun,
+                Evidence {
+                    git: report.as_ref(),
+                    ..Evidence::default()
+                },
+            )
+            .map_err(unstored)?;
+        self.record.steps.extend(kept.and(step));
+        Ok(())
+    }
+
+    fn checkpoints(&self) -> Result<Checkpoints<'_>> {
+        Checkpoints::open(&self.store, today_ms()).map_err(unstored)
+    }
+
+    fn save(&self) -> Result<()> {
+        aiex_atomic_file::replace_private(
+            &self.file,
+            &serde_json::to_vec(&self.record).unwrap_or_default(),
+        )
+        .map_err(|error| Error::io("recording the agent's work", error))
+    }
+}
+
+fn unstored(error: aiex_checkpoints::Error) -> Error {
+    Error::Blocked {
+        said: format!("the files could not be recorded: {error}; {}", error.hint()),
+    }
+}
