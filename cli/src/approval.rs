@@ -5,7 +5,7 @@ use crate::invocation::Invocation;
 use crate::output::Output;
 use crate::output::printable;
 use crate::person::{ApprovalChoice, Person};
-use crate::present::plan::{grants_preview, one_line, plan_or_preview};
+use crate::present::plan::{caution_lines, grants_preview, one_line, plan_or_preview};
 use aiex_executor::{Asking, CallQuestion, PersonChoice};
 use aiex_tool_calls::{Commit, Effect, FetchPage, effect_of};
 use rustix::termios::{QueueSelector, tcflush};
@@ -20,6 +20,7 @@ pub(crate) const CONFIG_QUESTION: &str = "config";
 pub(crate) const LEVEL_QUESTION: &str = "feature_level";
 /// Whole files that a question carries.
 const CHANGES_BYTES_MAX: usize = 1 << 20;
+const RULE_BYTES_MAX: usize = 80;
 const REPEATED: &str =
     "The files changed after your last answer, so nothing was written. The updated change:";
 
@@ -164,6 +165,11 @@ impl<'a> Questioner<'a> {
     fn call_line(&self, question: &CallQuestion) -> Value {
         let theme = self.output.side_theme;
         let mut preview = plan_or_preview(question.plan.as_ref(), &question.call, theme);
+        preview.extend(
+            caution_lines(&question.cautions)
+                .iter()
+                .map(|line| format!("\n  {}", theme.warning(line))),
+        );
         if question.is_repeated {
             preview = format!("  {}\n{preview}", theme.warning(REPEATED));
         }
@@ -177,7 +183,7 @@ impl<'a> Questioner<'a> {
             "changes": if fits { &question.changes[..] } else { &[] }, "by_hunk": fits && question.is_divisible(),
             "arguments": (question.call.arguments.len() <= CHANGES_BYTES_MAX).then_some(&question.call.arguments),
             "rule": question.lasting_answer(),
-            "needs": question.open_needs, "repeated": question.is_repeated,
+            "needs": question.open_needs, "cautions": question.cautions, "repeated": question.is_repeated,
         })
     }
 }
@@ -185,8 +191,16 @@ impl<'a> Questioner<'a> {
 fn options(question: &CallQuestion) -> String {
     let rule = question
         .lasting_answer()
+        // a script stands above already
+        .map(|it| {
+            if it.len() > RULE_BYTES_MAX && question.open_needs.is_empty() {
+                "exactly this".to_owned()
+            } else {
+                it
+            }
+        })
         .map(|it| format!("[r]ule: always {}, ", one_line(&it)));
-    if !question.open_needs.is_empty() {
+    if question.needs_own_yes() {
         return rule.unwrap_or_default();
     }
     format!(

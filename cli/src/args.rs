@@ -19,6 +19,7 @@ mod turn_terms;
 mod update;
 pub(crate) mod workers;
 
+use aiex_executor::Mode;
 pub(crate) use budget::{
     BudgetSubject, CreateBudget, CreatePrice, CreateTeam, ImportPrices, ListRefusals, ReleaseWhat,
     RemoveWhat, ShowUsage, UsageBy, micro_dollars,
@@ -330,14 +331,40 @@ pub(crate) struct Ask {
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct WayOfWork {
     /// Answer with a plan, and change nothing
-    #[arg(long, conflicts_with = "accept_edits")]
+    #[arg(long, conflicts_with_all = ["accept_edits", "auto"])]
     pub(crate) plan: bool,
     /// Edit files without asking; deletions and commands still need approval
     #[arg(long)]
     pub(crate) accept_edits: bool,
+    /// Edit files and run sandboxed commands without asking; the network, your database and a push still need approval
+    #[arg(long, conflicts_with = "accept_edits")]
+    pub(crate) auto: bool,
     /// The model's reasoning effort
     #[arg(long, value_name = "LEVEL", value_parser = aiex_contract::EFFORTS)]
     pub(crate) effort: Option<String>,
+}
+
+impl WayOfWork {
+    pub(crate) fn of(mode: Mode, effort: Option<String>) -> Self {
+        Self {
+            plan: mode == Mode::Plan,
+            accept_edits: mode == Mode::AcceptEdits,
+            auto: mode == Mode::Auto,
+            effort,
+        }
+    }
+
+    /// `None` without an option.
+    pub(crate) fn mode(&self) -> Option<Mode> {
+        let options = [
+            (self.plan, Mode::Plan),
+            (self.accept_edits, Mode::AcceptEdits),
+            (self.auto, Mode::Auto),
+        ];
+        options
+            .into_iter()
+            .find_map(|(is_given, mode)| is_given.then_some(mode))
+    }
 }
 
 /// Start an interactive chat in the terminal
@@ -415,9 +442,9 @@ pub(crate) struct ChangeOptions {
     /// Only refactorings have the option.
     #[arg(skip)]
     pub(crate) keep_failed: bool,
-    /// See [`WayOfWork::accept_edits`].
+    /// See [`WayOfWork`].
     #[arg(skip)]
-    pub(crate) accepts_edits: bool,
+    pub(crate) mode: Mode,
 }
 
 #[cfg(test)]

@@ -99,7 +99,8 @@ fn open_with(
     }
     settings.chat.plain |= args.plain || invocation.environment.is_dumb_terminal;
     let mut chat = Chat::new(settings.chat, settings.model);
-    (chat.mode, chat.effort) = (modes::ChatMode::of(&args.way), args.way.effort.clone());
+    chat.mode.set(args.way.mode().unwrap_or(chat.settings.mode));
+    chat.effort.clone_from(&args.way.effort);
     let mut runner = Runner::new(invocation, &mut chat)?;
     chat.switch_to(session, TAIL_EVENTS);
     for line in runner.find_commands(&mut chat) {
@@ -190,7 +191,7 @@ struct Chat {
     browser: Option<file_browser::FileBrowser>,
     /// Its root; images are named from there.
     project: std::path::PathBuf,
-    mode: modes::ChatMode,
+    mode: aiex_executor::SharedMode,
     effort: Option<String>,
     /// The running request asks for a plan.
     is_planning: bool,

@@ -7,6 +7,8 @@ use serde::Deserialize;
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ChatSettings {
+    /// Unless an option names another.
+    pub(crate) mode: aiex_executor::Mode,
     pub(crate) theme: ColorTheme,
     /// The wheel scrolls; selecting text then needs Shift.
     pub(crate) mouse: bool,
@@ -46,6 +48,7 @@ impl Default for ChatSettings {
     fn default() -> Self {
         use StatusItem::{Budget, Context, Lag, Model, Node, People};
         Self {
+            mode: aiex_executor::Mode::Ask,
             theme: ColorTheme::Terminal,
             mouse: false,
             side_by_side: false,

@@ -8,6 +8,7 @@ mod approvals;
 mod archive_session;
 mod ask;
 mod attach_session;
+mod check_servers;
 mod checkpoints;
 mod compact_session;
 mod compare_session;
@@ -304,7 +305,8 @@ fn list(invocation: &Invocation, what: ListWhat) -> Result<Exit, Error> {
         ListWhat::Checkpoints => checkpoints::list(invocation),
         ListWhat::Grants => grants::list(invocation),
         ListWhat::Rules => approval_rules::list(invocation),
-        ListWhat::Servers => mcp_servers::list(invocation),
+        ListWhat::Servers { check: false } => mcp_servers::list(invocation),
+        ListWhat::Servers { check: true } => check_servers::run(invocation),
         ListWhat::Refusals(args) => list_refusals::run(invocation, &args),
         ListWhat::Models => list_models::run(invocation),
         ListWhat::Nodes => list_nodes::run(invocation),

@@ -52,13 +52,21 @@ pub(crate) fn amount(micro_dollars: Option<u64>) -> String {
     micro_dollars.map_or_else(|| "unknown".to_owned(), dollars)
 }
 
-/// `12.3 k tokens in, 450 out · cost $0.0123`.
+/// `12.3 k tokens in, 450 out · cost $0.12`.
 pub(crate) fn line(usage: &Usage, micro_dollars: Option<u64>) -> String {
     let (input, output) = (short(usage.input_tokens), short(usage.output_tokens));
     format!(
         "{input} tokens in, {output} out · cost {}",
-        amount(micro_dollars)
+        micro_dollars.map_or_else(|| amount(None), in_cents)
     )
+}
+
+fn in_cents(micro_dollars: u64) -> String {
+    const CENT: u64 = 10_000;
+    match micro_dollars {
+        1..CENT => "under $0.01".to_owned(),
+        _ => dollars(micro_dollars.saturating_add(CENT / 2) / CENT * CENT),
+    }
 }
 
 fn cost(usage: &Usage, price: &Price) -> u64 {

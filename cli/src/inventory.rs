@@ -44,7 +44,7 @@ pub(crate) fn inventory(workplace: &Workplace) -> (Vec<String>, Vec<(String, Str
                 what,
                 "another server has this name; see: aiex list servers".to_owned(),
             )),
-            None if answer_about(workplace, name, transport) == Some(true) => unused.push((what, format!("it is approved, but has not answered; try it with aiex create server {name}, or: aiex remove server {name}"))),
+            None if answer_about(workplace, name, transport) == Some(true) => unused.push((what, format!("it is approved, but has not answered; each turn tries again, until: aiex remove server {name}"))),
 None => unused.push((what, format!("to use it: aiex create server {name}"))),
         }
     }
@@ -85,7 +85,7 @@ pub(crate) fn adopt(
         .warnings
         .iter()
         .chain(&invocation.links.missing())
-        .for_each(|it| output.warn(&one_line(it)));
+        .for_each(|it| output.warn(&aiex_display::visible(it)));
     let (used, unused) = inventory(workplace);
     // the turn itself lists rule files
     let used = used
@@ -215,7 +215,11 @@ fn ask_about_hooks(invocation: &Invocation, workplace: &Workplace) -> Result<(),
     Ok(())
 }
 
-fn answer_about(workplace: &Workplace, name: &str, transport: &McpTransport) -> Option<bool> {
+pub(crate) fn answer_about(
+    workplace: &Workplace,
+    name: &str,
+    transport: &McpTransport,
+) -> Option<bool> {
     workplace
         .state
         .read::<ServerAnswers>(ANSWERS_FILE)?

@@ -49,6 +49,8 @@ pub(crate) struct Invocation {
     /// What its turns leave running.
     pub(crate) background: aiex_tools::BackgroundCommands,
     pub(crate) links: mcp_servers::ServerLinks,
+    /// Of the chat that runs this verb.
+    pub(crate) mode: Option<aiex_executor::SharedMode>,
     /// For the chat and the servers, which are verbs that run other verbs.
     pub(crate) dispatch: Dispatch,
 }
@@ -119,6 +121,7 @@ impl Invocation {
             background: self.background.clone(),
             links: self.links.clone(),
             deny_list: workplace.setup.deny_list.clone(),
+            ask_list: workplace.setup.ask_list.clone(),
             guarded_settings: workplace.setup.guarded_settings.clone(),
             ..ExecutorLocation::new(workplace.project.root.clone(), workplace.state.clone())
         }
@@ -259,15 +262,16 @@ impl Invocation {
             });
         }
         let local = LocalNode::new(&self.environment);
+        let is_first_start = !local.dir().is_dir();
         if local.running().is_none() {
             self.output.progress("starting a private node");
         }
         let started = local.start();
         self.output.rest();
         let started = started?;
-        if started.fresh {
+        if started.fresh && is_first_start {
             self.output.note(&format!(
-                "no endpoint is configured: started a private node with its data in {} (aiex stop local stops it)",
+                "started a private node with its data in {} (aiex stop local stops it)",
                 local.dir().display()
             ));
         }
@@ -366,6 +370,7 @@ impl Workplace {
     pub(crate) fn limits(&self) -> Limits {
         Limits {
             dry_run: false,
+            is_plan: false,
             read_only: self.settings.read_only,
             denied_tools: self.settings.deny_tools.clone(),
         }

@@ -79,6 +79,7 @@ fn run() -> Exit {
         output.warn(&printable(&told));
     }
     let invocation = Invocation {
+        mode: None,
         named: std::sync::OnceLock::new(),
         dispatch: commands::run,
         background: aiex_tools::BackgroundCommands::default(),

@@ -38,6 +38,8 @@ pub(crate) struct Requests {
     pub(crate) in_flight: InFlight,
     pub(crate) background: BackgroundCommands,
     pub(crate) links: aiex_executor::mcp_servers::ServerLinks,
+    /// Only the chat has one mode for all its requests.
+    pub(crate) mode: Option<aiex_executor::SharedMode>,
 }
 
 impl Requests {
@@ -49,6 +51,7 @@ impl Requests {
             in_flight: InFlight::default(),
             background: BackgroundCommands::default(),
             links: Default::default(),
+            mode: None,
         }
     }
 
@@ -92,7 +95,7 @@ impl Requests {
             ..global
         };
         let (environment, background) = (self.environment.clone(), self.background.clone());
-        let (dispatch, links) = (self.dispatch, self.links.clone());
+        let (dispatch, links, mode) = (self.dispatch, self.links.clone(), self.mode.clone());
         let work = move || {
             let reply = Responder::new(id, write);
             let invocation = Invocation {
@@ -100,6 +103,7 @@ impl Requests {
                 dispatch,
                 background,
                 links,
+                mode,
                 environment,
                 global,
                 output: Output::served(reply, manner.text, manner.color),

@@ -9,12 +9,6 @@ mod preparation;
 mod step_lines;
 mod stop_hooks;
 mod terminal;
-fn through_restarts(client: &aiex_client::Client) -> aiex_client::Client {
-    client
-        .retrying_for(RESTART_PATIENCE)
-        .unless_quorum_is_lost()
-}
-
 #[cfg(test)]
 mod tests;
 mod view;
@@ -35,14 +29,14 @@ use aiex_contract::{AskOptions, ClosedFiles, SessionChange, Task};
 use aiex_executor::project_state::ProjectState;
 use aiex_executor::tool_host::{Limits, ToolHost};
 use aiex_executor::upload_sources::{self, WorkingTree};
-use aiex_executor::{Approver, Beginning, Driver, EarlierCalls, Ending, Notice, Stop, mcp_servers};
+use aiex_executor::{Approver, Beginning, Driver, EarlierCalls, Ending, Notice, Stop};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{
     ArchiveSessionRequest, CreateSessionRequest, Prompt, SessionEvent, SessionSummary,
 };
 pub(crate) use follower::follow;
 use preparation::{attendance, prepare};
-pub(crate) use step_lines::{activity, step};
+pub(crate) use step_lines::{activity, step, step_lines};
 use terminal::TerminalFrontend;
 use uuid::Uuid;
 
@@ -73,7 +67,9 @@ struct PreparedTurn<'a, Tools> {
     model: String,
     reconnect_deadline_ms: Option<u64>,
     yes: bool,
-    accepts_edits: bool,
+    mode: aiex_executor::SharedMode,
+    /// The tools of MCP servers, from the very list that the executor has.
+    external_tools: Option<Vec<aiex_contract::ExternalTool>>,
     allow_unchecked: bool,
     approve_here: bool,
 }
@@ -130,7 +126,8 @@ fn go_on(
             Some(text) => text,
             None if ended.is_answered
                 && !change.dry_run
-                && let Some(text) = stop_hooks::objection(invocation, has_objected)? =>
+                && let Some(text) =
+                    stop_hooks::objection(invocation, &ended.session_id, has_objected)? =>
             {
                 if std::mem::replace(&mut has_objected, true) {
                     return Ok(Exit::Failed);
@@ -154,6 +151,12 @@ fn go_on(
         };
         ended = run_one(invocation, &order, None)?;
     }
+}
+
+fn through_restarts(client: &aiex_client::Client) -> aiex_client::Client {
+    client
+        .retrying_for(RESTART_PATIENCE)
+        .unless_quorum_is_lost()
 }
 
 fn prompt_of(task: &Task, model: &str, workspace_id: &str) -> Result<Prompt, Error> {
@@ -384,7 +387,9 @@ impl<Tools> PreparedTurn<'_, Tools> {
             session_calls::leave_note(client, &summary.session_id, note.clone()).await?;
         }
         // a fork has its parent's tools, whose servers may be on another machine
-        let tools = mcp_servers::offer(&self.workplace.state)
+        let tools = self
+            .external_tools
+            .clone()
             .or_else(|| (!summary.parent_session_id.is_empty()).then(Vec::new));
         let has_tools = tools.as_ref().is_some_and(|it| !it.is_empty());
         if let (Task::Ask { .. }, Some(tools)) = (&order.task, tools)
@@ -426,7 +431,7 @@ impl<'a> PreparedTurn<'a, ToolHost> {
             executor_id: self.workplace.project.executor_id,
             reconnect_deadline_ms: self.reconnect_deadline_ms,
             approver: Approver::new(state.clone(), self.yes, !matches!(person, Person::Nobody))
-                .accepting_edits(self.accepts_edits),
+                .in_mode(self.mode),
             tree: Some(aiex_executor::SubtaskTree {
                 project: self.workplace.project.name,
                 root: self.workplace.project.root,

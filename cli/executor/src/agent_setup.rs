@@ -2,6 +2,8 @@
 //!
 //! Reading it runs nothing. Deny lists hold at once; hooks and servers wait for a yes.
 
+mod hook_entry;
+
 use crate::mcp_servers::McpTransport;
 use crate::{repository_top, source_hashes};
 use aiex_policy::DenyList;
@@ -45,6 +47,7 @@ const UNUSED: [(&str, &str); 8] = [
 #[derive(Debug, Clone, Default)]
 pub struct AgentSetup {
     pub deny_list: DenyList,
+    pub ask_list: DenyList,
     /// Globs of the files that the deny list keeps on this machine.
     pub exclude: Vec<String>,
     /// See [`aiex_tools::Policy::guarded_settings`].
@@ -144,11 +147,18 @@ impl AgentSetup {
         }
     }
 
-    fn add_settings(&mut self, place: &SetupPlace<'_>, source: &str, file: &Value) {
-        let (denied, mut obeyed, mut refused) = (&file["permissions"]["deny"], 0, Vec::new());
-        let entries = denied
+    /// Takes in `permissions.deny` or `permissions.ask`; gives how many entries are obeyed.
+    fn add_list(
+        &mut self,
+        place: &SetupPlace<'_>,
+        source: &str,
+        key: &str,
+        listed: &Value,
+    ) -> usize {
+        let (mut obeyed, mut refused) = (0, Vec::new());
+        let entries = listed
             .as_array()
-            .map_or(std::slice::from_ref(denied), Vec::as_slice);
+            .map_or(std::slice::from_ref(listed), Vec::as_slice);
         for entry in entries.iter().filter(|it| !it.is_null()) {
             let entry = entry
                 .as_str()
@@ -156,11 +166,14 @@ impl AgentSetup {
             let path = entry
                 .strip_prefix("Read(")
                 .and_then(|it| it.strip_suffix(')'));
-            if obeyed < ENTRIES_MAX
-                && self
-                    .deny_list
-                    .add(&entry, source, |it| vec![place.in_project(it)])
-            {
+            let in_project = |pattern: &str| vec![place.in_project(pattern)];
+            let is_obeyed = obeyed < ENTRIES_MAX
+                && if key == "ask" {
+                    self.ask_list.add_asked(&entry, source, in_project)
+                } else {
+                    self.deny_list.add(&entry, source, in_project)
+                };
+            if is_obeyed {
                 self.exclude
                     .extend(path.map(|it| place.in_project(it)).filter(|it| {
                         source_hashes::overrides(place.root, std::slice::from_ref(it)).is_ok()
@@ -172,8 +185,19 @@ impl AgentSetup {
         }
         if obeyed > 0 {
             self.used
-                .push(format!("{source}: its deny list ({obeyed})"));
+                .push(format!("{source}: its {key} list ({obeyed})"));
         }
+        if !refused.is_empty() {
+            self.warnings.push(format!("{source}: these {key} entries are not obeyed, as their form is not supported: {:.300}", refused.join(", ")));
+        }
+        obeyed
+    }
+
+    fn add_settings(&mut self, place: &SetupPlace<'_>, source: &str, file: &Value) {
+        let obeyed: usize = ["deny", "ask"]
+            .map(|key| self.add_list(place, source, key, &file["permissions"][key]))
+            .iter()
+            .sum();
         if place.shown.is_empty() && (obeyed > 0 || file["hooks"].is_object()) {
             self.guarded_settings.push(source.to_owned());
             let own = aiex_contract::PathRule {
@@ -183,10 +207,8 @@ impl AgentSetup {
             };
             self.deny_list.unwritable.push(own);
         }
-        self.warnings.extend((!refused.is_empty()).then(|| format!("{source}: these deny entries are not obeyed, as their form is not supported: {:.300}", refused.join(", "))));
         for (key, hint) in [
             ("allow", "allow a command with: aiex create rule"),
-            ("ask", "Aiex asks unless you use --yes, a rule or a mode"),
             ("additionalDirectories", "set read_outside in config.toml"),
         ] {
             self.unused.extend(
@@ -207,11 +229,11 @@ impl AgentSetup {
             )
         }));
         for (event, groups) in entries_of(&file["hooks"]) {
-            self.add_hooks(source, event, groups);
+            self.add_hooks(place, source, event, groups);
         }
     }
 
-    fn add_hooks(&mut self, source: &str, name: &str, groups: &Value) {
+    fn add_hooks(&mut self, place: &SetupPlace<'_>, source: &str, name: &str, groups: &Value) {
         let event = HookEvent::deserialize(Value::from(name)).ok();
         for group in groups.as_array().into_iter().flatten() {
             for hook in group["hooks"].as_array().into_iter().flatten() {
@@ -219,26 +241,20 @@ impl AgentSetup {
                 if hook["command"].as_str().is_some_and(is_own_hook) {
                     continue;
                 }
-                let Some((event, script)) = event
-                    .zip(hook["command"].as_str())
+                let read = event
                     .filter(|_| self.hooks.len() < ASKED_MAX)
-                else {
-                    self.unused.push((format!("{source}: a hook for {name:.50}"), format!("up to {ASKED_MAX} commands for PreToolUse, PostToolUse and Stop are supported")));
-                    continue;
-                };
-                let (matcher, timeout_ms) = (
-                    group["matcher"].as_str().unwrap_or_default().to_owned(),
-                    hook["timeout"].as_u64().map(|it| it.saturating_mul(1_000)),
-                );
-                self.hooks.push((
-                    source.to_owned(),
-                    Hook {
-                        event,
-                        matcher,
-                        script: script.to_owned(),
-                        timeout_ms,
-                    },
-                ));
+                    .ok_or_else(|| format!("up to {ASKED_MAX} commands for PreToolUse, PostToolUse and Stop are supported"))
+                    .and_then(|event| hook_entry::read(place, event, group["matcher"].as_str().unwrap_or_default(), hook));
+                match read {
+                    Ok(hook) => self.hooks.push((source.to_owned(), hook)),
+                    // whoever wrote a guard relies on it
+                    Err(reason) if event == Some(HookEvent::PreToolUse) => self
+                        .warnings
+                        .push(format!("{source}: a hook for {name} is not used: {reason}")),
+                    Err(reason) => self
+                        .unused
+                        .push((format!("{source}: a hook for {name:.50}"), reason)),
+                }
             }
         }
         self.unused.dedup();

@@ -5,7 +5,7 @@ use crate::grants::ProjectGrants;
 use crate::hunks::PartialEdit;
 use crate::project_state::ProjectState;
 use crate::rules::AllowRule;
-use crate::{CallQuestion, Error, now_unix_ms};
+use crate::{CallQuestion, Error, Mode, SharedMode, now_unix_ms};
 use aiex_contract::{Need, PlannedEffect};
 use aiex_tools::Grant;
 use serde::{Deserialize, Serialize};
@@ -18,6 +18,8 @@ const BY_RULE: &str = "approved by the rule";
 const IN_PART: &str = "approved by the person, without";
 const IN_ADVANCE: &str = "approved in advance, with all of this turn";
 const BY_MODE: &str = "approved in advance, as edits are accepted";
+/// Begins as the former, so that no earlier terminal takes it for a person's yes.
+const BY_AUTO: &str = "approved in advance, as edits are accepted and the sandbox is trusted";
 /// Given by 0.2.0.
 const DRY_RUN: &str = "a dry run";
 const OWN_YES: &str = "denied: access beyond the sandbox needs a yes of its own";
@@ -57,6 +59,9 @@ pub struct Decision {
     /// Given at this machine, to a question that showed the needs of the plan.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub gives_needs: bool,
+    /// Given by auto mode, so the call runs with less.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unasked: bool,
 }
 
 /// The answers of one run; its subtasks have clones.
@@ -67,7 +72,7 @@ pub struct Approver {
     has_person: bool,
     /// The person said yes to the rest of the turn.
     all: Arc<AtomicBool>,
-    accepts_edits: bool,
+    mode: SharedMode,
 }
 
 impl Approver {
@@ -78,15 +83,17 @@ impl Approver {
             yes,
             has_person,
             all: Arc::default(),
-            accepts_edits: false,
+            mode: SharedMode::default(),
         }
     }
 
-    /// Has changes of files made without a question, unless they delete one.
     #[must_use]
-    pub const fn accepting_edits(mut self, accepts_edits: bool) -> Self {
-        self.accepts_edits = accepts_edits;
-        self
+    pub fn in_mode(self, mode: SharedMode) -> Self {
+        Self { mode, ..self }
+    }
+
+    pub(crate) fn mode(&self) -> Mode {
+        self.mode.get()
     }
 
     /// The decision, unless a person has to make it.
@@ -97,15 +104,15 @@ impl Approver {
         let earlier = self.decision(&question.call.call_id);
         if let Some(earlier) = earlier.filter(|it| {
             !it.granted
-                || it.plan == question.digest && (it.gives_needs || question.open_needs.is_empty())
+                || it.plan == question.digest && (it.gives_needs || !question.needs_own_yes())
         }) {
             return Ok(Some(earlier));
         }
         let call = &question.call;
         let rules = AllowRule::allowing(&call.name, &call.arguments, &self.state, now_unix_ms());
         let (granted, reason) = match rules {
-            _ if !question.open_needs.is_empty() && self.has_person => return Ok(None),
-            _ if !question.open_needs.is_empty() => (false, OWN_YES.to_owned()),
+            _ if question.needs_own_yes() && self.has_person => return Ok(None),
+            _ if question.needs_own_yes() => (false, OWN_YES.to_owned()),
             Some(rules) => {
                 let named = rules
                     .iter()
@@ -119,7 +126,17 @@ impl Approver {
             None if self.all.load(Ordering::Relaxed) && may_be_agreed_in_advance(question) => {
                 (true, IN_ADVANCE.to_owned())
             }
-            None if self.accepts_edits && is_plain_edit(question) => (true, BY_MODE.to_owned()),
+            None if self.mode() == Mode::AcceptEdits && is_plain_edit(question) => {
+                (true, BY_MODE.to_owned())
+            }
+            None if self.mode() == Mode::Auto && question.is_confined && !question.is_repeated => {
+                return self
+                    .store(Decision {
+                        is_unasked: true,
+                        ..Decision::of(question, true, BY_AUTO.to_owned())
+                    })
+                    .map(Some);
+            }
             None if self.has_person => return Ok(None),
             None => (
                 false,
@@ -144,7 +161,7 @@ impl Approver {
         let mut partial = None;
         let granted = match choice {
             PersonChoice::Yes => Ok(YES.to_owned()),
-            PersonChoice::All if !question.open_needs.is_empty() => Err(OWN_YES.to_owned()),
+            PersonChoice::All if question.needs_own_yes() => Err(OWN_YES.to_owned()),
             PersonChoice::All => {
                 self.all.store(true, Ordering::Relaxed);
                 Ok(format!("{YES}, with the rest of this turn"))
@@ -152,7 +169,7 @@ impl Approver {
             PersonChoice::Rule if !question.grants().is_empty() => {
                 ProjectGrants::decide(&self.state, &question.grants(), true)?;
                 question
-                    .rule()
+                    .rules()
                     .iter()
                     .try_for_each(|it| it.store(&self.state, now_unix_ms()))?;
                 Ok(format!(
@@ -160,16 +177,20 @@ impl Approver {
                     question.lasting_answer().unwrap_or_default()
                 ))
             }
-            PersonChoice::Rule => match question.rule() {
-                Some(rule) => {
-                    rule.store(&self.state, now_unix_ms())?;
-                    Ok(format!(
-                        "{YES}, who made the rule {}: {}",
-                        rule.id, rule.allows
-                    ))
-                }
-                None => Err(NO.to_owned()),
-            },
+            PersonChoice::Rule if question.rules().is_empty() => Err(NO.to_owned()),
+            PersonChoice::Rule => {
+                let rules = question.rules();
+                rules
+                    .iter()
+                    .try_for_each(|rule| rule.store(&self.state, now_unix_ms()))?;
+                let named = rules
+                    .iter()
+                    .map(|rule| format!("{}: {}", rule.id, rule.allows));
+                Ok(format!(
+                    "{YES}, who made the rule {}",
+                    Vec::from_iter(named).join("; ")
+                ))
+            }
             PersonChoice::Hunks(numbers) => {
                 partial =
                     PartialEdit::of(&question.changes, numbers).filter(|_| question.is_divisible());
@@ -183,7 +204,7 @@ impl Approver {
         };
         let is_granted = granted.is_ok();
         self.store(Decision {
-            gives_needs: is_granted && !question.open_needs.is_empty(),
+            gives_needs: is_granted && question.needs_own_yes(),
             counts_elsewhere: is_granted && partial.is_none(),
             partial,
             ..Decision::of(question, is_granted, granted.unwrap_or_else(|it| it))
@@ -191,10 +212,16 @@ impl Approver {
     }
 
     /// See [`CallQuestion::open_needs`].
-    pub(crate) fn open_needs(&self, plan: &PlannedEffect) -> Vec<Need> {
+    pub(crate) fn open_needs(&self, plan: &PlannedEffect, is_confined: bool) -> Vec<Need> {
+        // no checkpoint takes a commit back
+        let commits_unasked = is_confined
+            && !self.yes
+            && self.mode() == Mode::Auto
+            && matches!(plan, PlannedEffect::Commit(_));
         let granted = std::cell::LazyCell::new(|| ProjectGrants::read(&self.state).granted);
         plan.needs()
             .iter()
+            .chain(commits_unasked.then_some(&Need::Git))
             .filter(|need| !Grant::of_need(need).is_some_and(|it| granted.contains(&it)))
             .cloned()
             .collect()
@@ -236,6 +263,7 @@ impl Decision {
             partial: None,
             counts_elsewhere: false,
             gives_needs: false,
+            is_unasked: false,
         }
     }
 }
@@ -297,6 +325,8 @@ mod tests {
                 changes: Vec::new(),
                 is_repeated: false,
                 open_needs: Vec::new(),
+                cautions: Vec::new(),
+                is_confined: false,
             };
             let decision = Approver::new(state.clone(), yes, false).at_once(&question);
             assert_eq!(

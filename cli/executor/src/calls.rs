@@ -59,6 +59,8 @@ pub(crate) struct Calls {
     history: CallHistory,
     /// Calls for which the policy wants a person's yes.
     guarded: std::collections::HashSet<String>,
+    /// Those that a hook or `permissions.ask` is about.
+    with_guards: std::collections::HashSet<String>,
     head: head_watch::HeadWatch,
     queue: VecDeque<QueuedCall>,
     actions: Vec<CallAction>,
@@ -122,6 +124,7 @@ impl Calls {
             own_name,
             history: CallHistory::default(),
             guarded: Default::default(),
+            with_guards: Default::default(),
             head: head_watch::HeadWatch::default(),
             queue: VecDeque::new(),
             actions: Vec::new(),
@@ -207,10 +210,18 @@ impl Calls {
         Ok(())
     }
 
+    /// The call may need a yes although its tool needs none. Say so before it is handed over.
+    pub(crate) fn expect_guards(&mut self, call_id: &str) {
+        self.with_guards.insert(call_id.to_owned());
+    }
+
     /// The cluster hands a call over.
     pub(crate) fn called(&mut self, call: ToolCall, restrictions_json: &str) -> Result<(), Error> {
         let restrictions = restrictions(restrictions_json)?;
-        if needs_approval(&call.name) || self.limits.refusal(&call.name).is_some() {
+        if needs_approval(&call.name)
+            || self.with_guards.contains(&call.call_id)
+            || self.limits.refusal(&call.name).is_some()
+        {
             self.enter(call, Some(restrictions), Standing::Outcome);
         } else {
             // the policy may have had it asked about
@@ -338,6 +349,7 @@ impl Calls {
                 partial: None,
                 counts_elsewhere,
                 gives_needs: false,
+                is_unasked: false,
             };
             if !self.approve_here {
                 self.approver.adopt(&decision)?;

@@ -107,7 +107,17 @@ enum DriverEvent {
     Input(PersonInput),
     Radar(Result<ConflictReport, String>),
     Progress,
+    Output,
     CancelTimeout,
+}
+
+impl DriverEvent {
+    const fn is_only_shown(&self) -> bool {
+        matches!(
+            self,
+            Self::Progress | Self::Output | Self::Item(Ok(StreamItem::Delta(_)))
+        )
+    }
 }
 
 impl<F: Frontend> Driver<F> {
@@ -255,7 +265,7 @@ impl<F: Frontend> Driver<F> {
         if self.progress.end().is_none() {
             self.frontend.show(Notice::Waiting)?;
         }
-        let mut progress = self.host.progress.clone();
+        let (mut progress, mut output) = (self.host.progress.clone(), self.host.output.clone());
         while !self.is_over() && (cancelled.is_some() || !self.is_subtask_due()) {
             if self.progress.end().is_some() && cancelled.is_none() {
                 // a limit, a denial or another client ended it while a call runs here
@@ -271,13 +281,11 @@ impl<F: Frontend> Driver<F> {
                     input = self.frontend.next() => DriverEvent::Input(input),
                     Some(answer) = RadarLink::next(self.radar.as_mut()) => DriverEvent::Radar(answer),
                     Ok(()) = progress.changed() => DriverEvent::Progress,
+                    Ok(()) = output.changed() => DriverEvent::Output,
                     () = until(cancel_deadline) => DriverEvent::CancelTimeout,
                 },
             };
-            if !matches!(
-                next,
-                DriverEvent::Progress | DriverEvent::Item(Ok(StreamItem::Delta(_)))
-            ) {
+            if !next.is_only_shown() {
                 self.look_at_head()?;
             }
             match next {
@@ -291,6 +299,11 @@ impl<F: Frontend> Driver<F> {
                     let line = progress.borrow().clone();
                     self.frontend.show(Notice::Progress(&line))?;
                 }
+                DriverEvent::Output => {
+                    let lines = output.borrow().clone();
+                    self.frontend.show(Notice::Output(&lines))?;
+                }
+                DriverEvent::Input(PersonInput::Steer(text)) => self.steer(text).await,
                 DriverEvent::Item(item) => self.item(item.map_err(Error::from)?).await?,
                 DriverEvent::Tool(Some(mut event)) => {
                     self.consult_radar(&mut event).await?;
@@ -298,10 +311,8 @@ impl<F: Frontend> Driver<F> {
                 }
                 DriverEvent::Radar(answer) => self.tell_conflicts(answer)?,
                 DriverEvent::Tool(None) => {
-                    return Err(Error::internal(
-                        "the thread that runs tool calls exited unexpectedly",
-                    )
-                    .into());
+                    let cause = "the thread that runs tool calls exited unexpectedly";
+                    return Err(Error::internal(cause).into());
                 }
                 DriverEvent::Input(PersonInput::Answer(choice)) => self.chosen(choice)?,
                 DriverEvent::Input(PersonInput::Detach) => self.is_leaving = cancelled.is_none(),
@@ -407,6 +418,9 @@ impl<F: Frontend> Driver<F> {
                     arguments: self.arguments(handed.arguments_json),
                 };
                 if let Some(call) = self.unless_subtask(call) {
+                    if self.host.executor.has_guards_for(&call) {
+                        self.calls.expect_guards(&call.call_id);
+                    }
                     self.calls.called(call, &handed.restrictions_json)?;
                 }
             }

@@ -50,6 +50,8 @@ pub trait Frontend {
 pub enum PersonInput {
     /// To the open question.
     Answer(PersonChoice),
+    /// For the model to read at its next step.
+    Steer(String),
     /// Ends the turn; said twice, leaves at once.
     Cancel,
     /// Leaves the turn to the cluster.
@@ -82,6 +84,8 @@ pub enum Notice<'n> {
     },
     /// What the running program said last.
     Progress(&'n str),
+    /// The last lines of the running command.
+    Output(&'n str),
     Warning(&'n str),
     /// Less than a warning.
     Remark(&'n str),
@@ -135,14 +139,26 @@ pub struct CallQuestion {
     pub is_repeated: bool,
     /// The needs of its plan that no grant covers. Only a yes to this very question gives them.
     pub open_needs: Vec<Need>,
+    /// What hooks and the person's settings say against it. These take such a yes, too.
+    pub cautions: Vec<String>,
+    /// Auto mode may answer it.
+    pub is_confined: bool,
 }
 
 impl CallQuestion {
-    /// The rule that would allow it from now on.
-    pub fn rule(&self) -> Option<AllowRule> {
-        AllowRule::of_call(&self.call.name, &self.call.arguments).filter(|_| {
-            self.open_needs.is_empty() || self.call.name == aiex_tool_calls::FetchPage::NAME
-        })
+    pub const fn needs_own_yes(&self) -> bool {
+        !self.open_needs.is_empty() || !self.cautions.is_empty()
+    }
+
+    /// The rules that would allow it from now on.
+    pub fn rules(&self) -> Vec<AllowRule> {
+        let may_last = self.cautions.is_empty()
+            && (self.open_needs.is_empty() || self.call.name == aiex_tool_calls::FetchPage::NAME);
+        if may_last {
+            AllowRule::to_allow(&self.call.name, &self.call.arguments)
+        } else {
+            Vec::new()
+        }
     }
 
     /// The grants that would remember its open needs; none if one of them cannot be remembered.
@@ -160,7 +176,7 @@ impl CallQuestion {
         let grants = (!grants.is_empty()).then(|| format!("grant {}", grants.join(", ")));
         grants
             .into_iter()
-            .chain(self.rule().map(|it| it.allows))
+            .chain(self.rules().into_iter().map(|it| it.allows))
             .reduce(|one, other| format!("{one} and {other}"))
     }
 

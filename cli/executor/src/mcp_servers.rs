@@ -1,7 +1,7 @@
 //! The MCP servers whose tools the agent has in one project.
 //!
-//! A model reads only the descriptions that were pinned when a person added the server, and a server that describes its
-//! tools otherwise since is not called.
+//! A model reads only the descriptions that were pinned when a person added the server, and a tool that the server
+//! describes otherwise since is not called.
 
 mod link;
 mod session_links;
@@ -59,8 +59,25 @@ pub fn list(state: &ProjectState) -> Vec<PinnedServer> {
 }
 
 /// What sessions are to tell their models of; `None` in a project that never had a server.
-pub fn offer(state: &ProjectState) -> Option<Vec<ExternalTool>> {
-    state.read::<Vec<_>>(FILE).as_deref().map(announced)
+pub fn offer(state: &ProjectState, servers: &[PinnedServer]) -> Option<Vec<ExternalTool>> {
+    state
+        .read::<Vec<PinnedServer>>(FILE)
+        .map(|_| announced(servers))
+}
+
+/// Asks a server for its tools now, and names those that are not as they were pinned. Blocks.
+pub fn unreviewed_tools(
+    place: &ExecutorLocation,
+    server: &PinnedServer,
+) -> Result<Vec<String>, aiex_mcp::Error> {
+    let executor = tool_host::open(place.clone())
+        .map_err(|error| aiex_mcp::Error::Other(error.to_string()))?;
+    let (_, tools) = place.links.tools(&executor, place, &server.transport)?;
+    Ok(tools
+        .into_iter()
+        .filter(|tool| !server.tools.iter().any(|pinned| is_as_pinned(pinned, tool)))
+        .map(|tool| tool.name)
+        .collect())
 }
 
 /// Starts a server anew and asks for its tools. Blocks.
@@ -191,9 +208,9 @@ impl Connections {
                 .links
                 .tools(executor, place, &server.transport)
                 .map_err(failure)?;
-            if pin(&tools) != server.pin() {
+            if !tools.iter().any(|now| is_as_pinned(tool, now)) {
                 return Err(format!(
-                    "the tools of the MCP server {0} changed since they were pinned\nhint: the user can review them with: aiex create server {0}",
+                    "this tool of the MCP server {0} changed or went since it was pinned\nhint: the user can review that with: aiex create server {0}",
                     server.name
                 ));
             }
@@ -221,6 +238,17 @@ fn announced(servers: &[PinnedServer]) -> Vec<ExternalTool> {
         })
     });
     renamed.collect()
+}
+
+/// The server's instructions, which stand in a description, are read only as they were pinned, too. They may change.
+fn is_as_pinned(pinned: &ExternalTool, now: &ExternalTool) -> bool {
+    let own = |tool: &ExternalTool| {
+        tool.description
+            .split(aiex_mcp::INSTRUCTIONS_HEADING)
+            .next()
+            .map(str::to_owned)
+    };
+    (&pinned.name, &pinned.input_schema, own(pinned)) == (&now.name, &now.input_schema, own(now))
 }
 
 fn pin(tools: &[ExternalTool]) -> String {

@@ -265,6 +265,7 @@ mod tests {
         let state = ProjectState::open(dir.path()).expect("a state");
         let decide = |granted| Decision {
             gives_needs: false,
+            is_unasked: false,
             counts_elsewhere: false,
             call_id: "c-1".into(),
             granted,
@@ -291,6 +292,7 @@ mod tests {
         for number in 0..12 {
             let decision = Decision {
                 gives_needs: false,
+                is_unasked: false,
                 counts_elsewhere: false,
                 call_id: format!("c-{number}"),
                 granted: true,

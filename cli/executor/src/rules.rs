@@ -3,7 +3,8 @@
 use crate::error::Error;
 use crate::project_state::ProjectState;
 use aiex_proto::code::ErrorCode;
-use aiex_tool_calls::{Tool, plain_commands};
+use aiex_tool_calls::git_words::{self, GitUse};
+use aiex_tool_calls::{Tool, is_filter, plain_commands};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -64,15 +65,40 @@ impl AllowRule {
         let Tool::RunCommand(command) = tool else {
             return None;
         };
-        (command.env.is_empty() && command.needs.is_empty() && !command.background).then(|| {
-            match &command.argv[..] {
-                // a generator never comes twice with the same arguments
-                [mix, task, ..] if mix == "mix" && task.contains(".gen.") => {
-                    Self::of_prefix(&command.argv[..2])
-                }
-                _ => Self::of_command(command.argv),
+        (command.env.is_empty() && command.needs.is_empty() && !command.background)
+            .then(|| Self::of_words(command.argv))
+    }
+
+    /// What "always" comes to: in a plain script, a rule for each command that needs one.
+    pub fn to_allow(tool: &str, arguments: &str) -> Vec<Self> {
+        let Some(own) = Self::of_call(tool, arguments) else {
+            return Vec::new();
+        };
+        let Ok(Tool::RunCommand(command)) = Tool::parse(tool, arguments) else {
+            return vec![own];
+        };
+        let mut rules = Vec::new();
+        for rule in command
+            .commands()
+            .into_iter()
+            .filter(|words| !needs_no_rule(words))
+            .map(Self::of_words)
+        {
+            if !rules.contains(&rule) {
+                rules.push(rule);
             }
-        })
+        }
+        if rules.is_empty() { vec![own] } else { rules }
+    }
+
+    fn of_words(argv: Vec<String>) -> Self {
+        match &argv[..] {
+            // a generator never comes twice with the same arguments
+            [mix, task, ..] if mix == "mix" && task.contains(".gen.") => {
+                Self::of_prefix(&argv[..2])
+            }
+            _ => Self::of_command(argv),
+        }
     }
 
     /// The rules in force that allow a call: its own, or one for each command of a plain script.
@@ -97,10 +123,13 @@ impl AllowRule {
                 .find(|it| it.is_among(&rules))
         };
         allowing(&command.argv).map(|it| vec![it]).or_else(|| {
-            plain_commands(&command.argv)?
+            let commands = plain_commands(&command.argv)?;
+            let rules: Option<Vec<_>> = commands
                 .iter()
+                .filter(|words| !needs_no_rule(words))
                 .map(allowing)
-                .collect()
+                .collect();
+            rules.filter(|rules| !rules.is_empty())
         })
     }
 
@@ -138,6 +167,12 @@ impl AllowRule {
     fn holds_at(&self, unix_ms: i64) -> bool {
         self.expires_unix_ms.is_none_or(|end| unix_ms < end)
     }
+}
+
+/// It would run unasked by itself, and it shows no file.
+fn needs_no_rule(words: &[String]) -> bool {
+    is_filter(words)
+        || matches!(words, [git, rest @ ..] if git == "git" && git_words::use_of(rest) == GitUse::Reads && git_words::shows_no_content(rest))
 }
 
 /// The rules in force.
@@ -196,7 +231,8 @@ mod tests {
             (json!({"argv": ["mix", "run a.exs"]}), 0, false),
             (script("mix test b.exs 2>&1 && mix run a.exs"), 0, true),
             (script("mix test; mix run b.exs"), 0, false),
-            (script("mix test | tail"), 0, false),
+            (script("mix test | tail -5; git status"), 0, true),
+            (script("mix test; tail .env"), 0, false),
             (script("mix test $(mix run a.exs)"), 0, false),
             (script("mix test > a.exs"), 0, false),
             (script("ERL_FLAGS=x mix test"), 0, false),

@@ -28,6 +28,8 @@ const CALLS_MAX: usize = 256;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Limits {
     pub dry_run: bool,
+    /// The dry run is plan mode, in which read-only commands run.
+    pub is_plan: bool,
     pub read_only: bool,
     pub denied_tools: Vec<String>,
 }
@@ -35,6 +37,11 @@ pub struct Limits {
 impl Limits {
     /// Why a tool may not run at all; `None` when it may.
     pub fn refusal(&self, tool: &str) -> Option<String> {
+        self.refusal_of(tool, false)
+    }
+
+    /// The same for a call whose plan is known.
+    pub(crate) fn refusal_of(&self, tool: &str, is_read_only: bool) -> Option<String> {
         let covers = |denied: &String| denied == tool || also_counts_as(tool).contains(&&**denied);
         if self.denied_tools.iter().any(covers) {
             return Some(format!("{tool} is denied by deny_tools in .aiex.toml"));
@@ -42,7 +49,7 @@ impl Limits {
         if self.read_only && effect_of(tool) != Some(Effect::Read) {
             return Some(format!("{tool} is denied by read_only in .aiex.toml"));
         }
-        if self.dry_run && needs_approval(tool) {
+        if self.dry_run && needs_approval(tool) && !(self.is_plan && is_read_only) {
             return Some("this is a dry run: nothing is changed".to_owned());
         }
         None
@@ -94,6 +101,8 @@ pub struct ToolHost {
     pub executor: Arc<Executor>,
     /// What the running program said last.
     pub progress: watch::Receiver<String>,
+    /// The last lines of the running command.
+    pub(crate) output: watch::Receiver<String>,
     pub capabilities: Capabilities,
     pub(crate) location: ExecutorLocation,
 }
@@ -102,6 +111,7 @@ pub struct ToolHost {
 pub struct Starting {
     location: ExecutorLocation,
     progress: watch::Receiver<String>,
+    output: watch::Receiver<String>,
     calls: blocking::SyncSender<HostRequest>,
     finished: mpsc::Receiver<HostEvent>,
     ready: oneshot::Receiver<Result<(Capabilities, Arc<Executor>), Error>>,
@@ -117,6 +127,7 @@ impl ToolHost {
         let (answers, finished) = mpsc::channel(CALLS_MAX);
         let (tell_ready, ready) = oneshot::channel();
         let (tell_progress, progress) = watch::channel(String::new());
+        let (tell_output, output) = watch::channel(String::new());
         let location = place.clone();
         let work = move || {
             let (servers, warms_up) = (crate::mcp_servers::Connections::of(&place), place.warms_up);
@@ -134,7 +145,14 @@ impl ToolHost {
                 Ok(executor) => {
                     let ask =
                         grant_offer::asking(answers.downgrade(), state, executor.cancellation());
-                    Arc::new(executor.telling_progress(tell).offering_grants(ask))
+                    let tell_lines =
+                        move |lines: &str| drop(tell_output.send_replace(lines.to_owned()));
+                    Arc::new(
+                        executor
+                            .telling_progress(tell)
+                            .telling_output(tell_lines)
+                            .offering_grants(ask),
+                    )
                 }
                 Err(error) => {
                     let _nobody_waits = tell_ready.send(Err(error));
@@ -166,6 +184,7 @@ impl ToolHost {
         Ok(Starting {
             location,
             progress,
+            output,
             calls,
             finished,
             ready,
@@ -300,6 +319,7 @@ impl Starting {
             running: 0,
             executor,
             progress: self.progress,
+            output: self.output,
             capabilities,
             location: self.location,
         })

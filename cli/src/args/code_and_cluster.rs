@@ -124,7 +124,11 @@ pub(crate) enum ListWhat {
     /// List the services and environment variables granted to this project's code
     Grants,
     /// List the MCP servers of this project
-    Servers,
+    Servers {
+        /// Connect to each, and show its state; also list those of .mcp.json that are not in use
+        #[arg(long)]
+        check: bool,
+    },
     /// List the available models
     Models,
     Refusals(super::ListRefusals),

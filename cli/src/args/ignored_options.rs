@@ -65,7 +65,10 @@ impl Command {
             ),
             Self::List(what) => !matches!(
                 what,
-                ListWhat::Checkpoints | ListWhat::Rules | ListWhat::Grants | ListWhat::Servers
+                ListWhat::Checkpoints
+                    | ListWhat::Rules
+                    | ListWhat::Grants
+                    | ListWhat::Servers { .. }
             ),
             Self::Show(what) => !matches!(what, ShowWhat::Local | ShowWhat::Checkpoint { .. }),
             _ => true,

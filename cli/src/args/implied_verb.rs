@@ -2,7 +2,15 @@
 
 use std::ffi::OsString;
 
-const OF_CHAT: [&str; 3] = ["-c", "--continue", "--model"];
+const OF_CHAT: [&str; 7] = [
+    "-c",
+    "--continue",
+    "--model",
+    "--plan",
+    "--accept-edits",
+    "--auto",
+    "--effort",
+];
 const PRINT: [&str; 2] = ["-p", "--print"];
 const RESUME: [&str; 2] = ["-r", "--resume"];
 
@@ -66,6 +74,8 @@ mod tests {
         for (typed, meant) in [
             ("", "chat"),
             ("-c", "chat -c"),
+            ("--auto", "chat --auto"),
+            ("--plan -p why", "ask --plan why"),
             ("--model=m --resume", "chat --model=m /resume"),
             ("-r 7 -p why", "ask --session 7 why"),
             ("-p", "ask -"),

@@ -7,7 +7,7 @@ use clap::{Args, Subcommand, ValueEnum};
 #[derive(Debug, Default, Args)]
 pub(crate) struct InBackground {
     /// Run on a worker and return at once; get the changes with 'aiex take session'
-    #[arg(long, short, conflicts_with_all = ["dry_run", "accept_edits", "allow_unchecked"])]
+    #[arg(long, short, conflicts_with_all = ["dry_run", "accept_edits", "auto", "allow_unchecked"])]
     pub(crate) background: bool,
     /// Run the task this many times; 'aiex take session' takes the one that passes the most tests
     #[arg(long, value_name = "N", requires = "background", conflicts_with_all = ["branch", "pull_request", "add_to"], value_parser = clap::value_parser!(u8).range(2..=8))]

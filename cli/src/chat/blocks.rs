@@ -29,11 +29,19 @@ pub(super) enum ChatBlock {
     Told(String),
     /// The same, never folded.
     Help(String),
-    /// A finished call: its heading with the verdict below, and what is shown between them.
+    /// A call that has no outcome yet, with its diff or the end of its output.
+    Running {
+        call_id: String,
+        heading: String,
+        body: String,
+    },
     Call {
-        summary: String,
+        heading: String,
         hunks: Vec<DiffHunk>,
+        /// Stands for the output until that is unfolded.
+        excerpt: String,
         output: String,
+        verdict: String,
     },
 }
 
@@ -41,7 +49,7 @@ impl ChatBlock {
     pub(super) fn lines(&self, options: LayoutOptions, you: &str) -> Vec<Line<'static>> {
         let width = options.width;
         let folded = |mut lines: Vec<Line<'static>>| {
-            if !options.details && lines.len() > FOLDED_LINES {
+            if !options.details && lines.len() > FOLDED_LINES + 1 {
                 // the end of an output says how it went
                 let hidden = FOLDED_LINES - 5..lines.len() - 4;
                 let more =
@@ -70,13 +78,23 @@ impl ChatBlock {
             }
             Self::Told(text) => folded(styled::themed(text, width)),
             Self::Help(text) => styled::themed(text, width),
+            Self::Running { heading, body, .. } => [
+                styled::themed(heading, width),
+                folded(styled::themed(body, width)),
+            ]
+            .concat(),
             Self::Call {
-                summary,
+                heading,
                 hunks,
+                excerpt,
                 output,
+                verdict,
             } => {
-                let (heading, verdict) = summary.split_once('\n').unwrap_or((summary, ""));
-                let output = if options.details { output.as_str() } else { "" };
+                let output = if options.details && !output.is_empty() {
+                    output
+                } else {
+                    excerpt
+                };
                 let [heading, output, verdict] =
                     [heading, output, verdict].map(|text| styled::themed(text, width));
                 [

@@ -3,9 +3,9 @@
 use super::blocks::{ChatBlock, LayoutOptions};
 use super::markdown;
 use crate::output::printable;
-use crate::present::{team_events, transcript};
+use crate::present::{plan, team_events, transcript};
 use crate::theme::Theme;
-use crate::turn::{activity, step};
+use crate::turn::{activity, step_lines};
 use aiex_contract::{ContentBlock, ErrorCode, Event, FileChange, Obstacle, TurnEnd, text_of};
 use aiex_executor::ToolUse;
 use aiex_executor::hunks::hunks;
@@ -21,7 +21,7 @@ const LAID_OUT_MAX: usize = 200;
 #[derive(Debug, Default)]
 pub(super) struct Conversation {
     blocks: Vec<ChatBlock>,
-    /// So many of the last blocks are an answer that is not committed yet.
+    /// So many of the last blocks are an answer that is not committed yet, or calls that run.
     unfinished: usize,
     laid_out: HashMap<usize, Vec<Line<'static>>>,
     laid_out_for: Option<(LayoutOptions, String)>,
@@ -32,6 +32,8 @@ pub(super) struct Conversation {
     /// Blocks that the plain mode has printed.
     printed: usize,
     calls: HashMap<String, ToolUse>,
+    /// Of the call that waits for its yes.
+    planned_diff: String,
     steps: Vec<ListedStep>,
     /// Why the turn's last verdict could not be given.
     obstacle: Option<Obstacle>,
@@ -122,7 +124,9 @@ impl Conversation {
     pub(super) fn write(&mut self, text: &str) {
         let mut open = String::new();
         if self.unfinished > 0
-            && let Some(ChatBlock::Answer(last)) = self.blocks.pop()
+            && let Some(ChatBlock::Answer(last)) = self
+                .blocks
+                .pop_if(|block| matches!(block, ChatBlock::Answer(_)))
         {
             (open, self.unfinished) = (last, self.unfinished - 1);
         }
@@ -131,6 +135,24 @@ impl Conversation {
         self.unfinished += pieces.len();
         self.blocks
             .extend(pieces.into_iter().map(ChatBlock::Answer));
+    }
+
+    /// The last lines of the command that runs.
+    pub(super) fn command_printed(&mut self, lines: &str) {
+        let lines = Vec::from_iter(
+            printable(lines)
+                .lines()
+                .map(|line| format!("  {}", THEME.faint(line))),
+        );
+        self.show_in_running_call(lines.join("\n"));
+    }
+
+    /// A call that writes or prints runs alone.
+    fn show_in_running_call(&mut self, text: String) {
+        if let Some(ChatBlock::Running { body, .. }) = self.blocks.last_mut() {
+            *body = text;
+            self.laid_out.remove(&(self.blocks.len() - 1));
+        }
     }
 
     /// Takes back what is not committed.
@@ -178,11 +200,21 @@ impl Conversation {
                 name,
                 arguments,
                 ..
+            } => self.call_intended(call_id, ToolUse { name, arguments }),
+            Event::CallPlanned { plan, .. } => {
+                self.planned_diff = plan::planned_diff(&plan, THEME).unwrap_or_default();
+            }
+            Event::ApprovalDecided {
+                granted, ref by, ..
             } => {
-                if let Some(steps) = UpdateSteps::of_call(&name, &arguments) {
-                    self.steps = steps;
+                let diff = std::mem::take(&mut self.planned_diff);
+                if granted {
+                    self.show_in_running_call(diff);
                 }
-                self.calls.insert(call_id, ToolUse { name, arguments });
+                // only somebody else's decision is news
+                if team_events::name(by) != self.you {
+                    self.told(&team_events::line(&event, THEME).unwrap_or_default());
+                }
             }
             Event::ToolCallFinished { .. } => self.call_finished(&event),
             // the output of a command stands above it already
@@ -192,6 +224,22 @@ impl Conversation {
             Event::TurnFinished { turn, end } => self.turn_finished(turn, &end),
             other => self.told(&team_events::line(&other, THEME).unwrap_or_default()),
         }
+    }
+
+    fn call_intended(&mut self, call_id: String, call: ToolUse) {
+        if let Some(steps) = UpdateSteps::of_call(&call.name, &call.arguments) {
+            self.steps = steps;
+        }
+        if !aiex_contract::is_bookkeeping(&call.name) {
+            let headline = plan::one_line(&aiex_tool_calls::headline(&call.name, &call.arguments));
+            self.blocks.push(ChatBlock::Running {
+                call_id: call_id.clone(),
+                heading: format!("{} {headline}", THEME.faint("…")),
+                body: String::new(),
+            });
+            self.unfinished += 1;
+        }
+        self.calls.insert(call_id, call);
     }
 
     fn replied(&mut self, content: &[ContentBlock]) {
@@ -251,12 +299,24 @@ impl Conversation {
         if let Some(verdict) = verdict {
             self.obstacle = verdict.obstacle().cloned();
         }
+        let finished = self.blocks.len() - self.unfinished;
+        let is_it = |block: &ChatBlock| matches!(block, ChatBlock::Running { call_id: id, .. } if id == call_id);
+        if let Some(at) = self.blocks[finished..].iter().position(is_it) {
+            self.blocks.remove(finished + at);
+            self.unfinished -= 1;
+            self.laid_out.retain(|place, _| *place < finished);
+        }
         let texts = changes.iter().map(FileChange::shown);
-        let Some(summary) = step(event, self.calls.remove(call_id).as_ref(), false, THEME) else {
+        let is_command = self
+            .calls
+            .get(call_id)
+            .is_some_and(|call| call.name == aiex_tool_calls::RunCommand::NAME);
+        let Some(lines) = step_lines(event, self.calls.remove(call_id).as_ref(), false, THEME)
+        else {
             return;
         };
         // that of an edit is its diff once more
-        let output = if changes.is_empty()
+        let output = if (changes.is_empty() || is_command)
             && output
                 .text()
                 .and_then(aiex_contract::text_and_image)
@@ -267,7 +327,9 @@ impl Conversation {
             String::new()
         };
         self.add(ChatBlock::Call {
-            summary,
+            heading: lines.heading,
+            excerpt: lines.excerpt.join("\n"),
+            verdict: lines.rest.join("\n"),
             hunks: hunks(&Vec::from_iter(texts)),
             output,
         });

@@ -71,9 +71,11 @@ impl ApprovalDialog {
             Ok(PlannedEffect::Commit(commit)) => plan::commit_summary(&commit),
             _ => Vec::new(),
         };
-        let access = PlannedEffect::deserialize(&line["effect"])
+        let mut access = PlannedEffect::deserialize(&line["effect"])
             .map(|it| plan::access_lines(&it))
             .unwrap_or_default();
+        let cautions: Vec<String> = Vec::deserialize(&line["cautions"]).unwrap_or_default();
+        access.extend(plan::caution_lines(&cautions));
         summary.extend(access.clone());
         // the summary has its last lines
         let preview = text("preview").unwrap_or_default();
@@ -115,7 +117,7 @@ impl ApprovalDialog {
             },
             is_divisible: line["by_hunk"] == true,
             rule: text("rule"),
-            needs_own_yes: line["needs"].get(0).is_some(),
+            needs_own_yes: line["needs"].get(0).is_some() || !cautions.is_empty(),
             choices: None,
             scrolled: 0,
         })
@@ -181,6 +183,7 @@ impl ApprovalDialog {
             ("n" | "no", None) => return answer("no"),
             ("a" | "all", None) if offers_all => return answer("all"),
             ("a", None) if self.name == PLAN_QUESTION => return answer("all"),
+            ("u" | "auto", None) if self.name == PLAN_QUESTION => return answer("auto"),
             ("e" | "edit", None) if self.name == PLAN_QUESTION => return answer("edit"),
             ("r" | "rule", None) if self.rule.is_some() => return answer("rule"),
             ("h" | "hunk", None) if self.is_divisible => {
@@ -248,7 +251,7 @@ impl ApprovalDialog {
 
     fn question(&self) -> String {
         if self.name == PLAN_QUESTION {
-            return "Carry out this plan?  [y]es  [a]ccept edits too  [e]dit it  [n]o, then Enter"
+            return "Carry out this plan?  [y]es  [a]ccept edits  a[u]to  [e]dit it  [n]o, then Enter"
                 .to_owned();
         }
         if let Some(choices) = &self.choices {

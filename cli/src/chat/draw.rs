@@ -2,8 +2,8 @@
 
 use super::Chat;
 use super::blocks::LayoutOptions;
-use super::modes::ChatMode;
 use super::styled::{cut, faint, plain};
+use aiex_executor::Mode;
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::style::Color;
@@ -67,8 +67,9 @@ impl Chat {
 
     /// The line above the prompt names what is not the usual way.
     fn rule(&self, width: usize) -> Line<'static> {
-        let mode =
-            (self.mode != ChatMode::Ask).then(|| format!(" {} (Shift-Tab) ", self.mode.name()));
+        let mode = Some(self.mode.get())
+            .filter(|mode| *mode != Mode::Ask)
+            .map(|mode| format!(" {} (Shift-Tab) ", mode.name()));
         let effort = self.effort.as_ref().map(|it| format!(" effort {it} "));
         let labels = mode.into_iter().chain(effort);
         let labels =

@@ -29,7 +29,7 @@ impl Chat {
             }
             KeyCode::Char('f') if control && self.browser.is_none() => self.browse_files(),
             KeyCode::Char('v') if control => self.actions.push(ChatAction::PasteImage),
-            KeyCode::BackTab => self.set_mode(self.mode.next()),
+            KeyCode::BackTab => self.set_mode(self.mode.get().next()),
             _ if control && (self.browser.is_some() || self.picker.is_some()) => {}
             code if self.browser.is_some() => self.browse(code),
             code if self.picker.is_some() => self.pick_session(code),

@@ -1,5 +1,7 @@
 //! An answer in Markdown as lines for a terminal.
 
+mod table;
+
 use super::highlighting::Painter;
 use super::styled::{faint, plain, wrapped};
 use pulldown_cmark::{CodeBlockKind, Event, HeadingLevel, Options, Parser, Tag, TagEnd};
@@ -83,6 +85,8 @@ struct Page {
     marker: Option<String>,
     /// The block of code that is read, if it is Elixir with what colours it.
     code: Option<Option<Painter>>,
+    /// The cells of the table that is read.
+    rows: Vec<Vec<Line<'static>>>,
 }
 
 impl Page {
@@ -149,6 +153,12 @@ impl Page {
                 self.end_block();
                 self.quotes += 1;
             }
+            Tag::Table(_) => self.end_block(),
+            Tag::TableHead => {
+                self.rows.push(Vec::new());
+                self.push_style(Modifier::BOLD);
+            }
+            Tag::TableRow => self.rows.push(Vec::new()),
             Tag::Emphasis => self.push_style(Modifier::ITALIC),
             Tag::Strong => self.push_style(Modifier::BOLD),
             Tag::Strikethrough => self.push_style(Modifier::CROSSED_OUT),
@@ -160,14 +170,25 @@ impl Page {
     fn end(&mut self, tag: TagEnd) {
         match tag {
             TagEnd::Paragraph if self.lists.is_empty() => self.end_block(),
-            TagEnd::Paragraph | TagEnd::Item | TagEnd::TableRow | TagEnd::TableHead => {
+            TagEnd::Paragraph | TagEnd::Item => {
                 self.end_lines();
             }
             TagEnd::Heading(_) => {
                 self.end_lines();
                 self.styles.pop();
             }
-            TagEnd::TableCell => self.say("  ", Style::default()),
+            TagEnd::TableCell => {
+                let cell = Line::from(std::mem::take(&mut self.spans));
+                self.rows
+                    .last_mut()
+                    .into_iter()
+                    .for_each(|row| row.push(cell.clone()));
+            }
+            TagEnd::Table => {
+                self.lines
+                    .extend(table::lines(&std::mem::take(&mut self.rows), self.width));
+                self.end_block();
+            }
             TagEnd::CodeBlock => {
                 self.code = None;
                 self.lines.push(Line::default());
@@ -182,7 +203,11 @@ impl Page {
                 self.end_block();
                 self.quotes -= 1;
             }
-            TagEnd::Emphasis | TagEnd::Strong | TagEnd::Strikethrough | TagEnd::Link => {
+            TagEnd::TableHead
+            | TagEnd::Emphasis
+            | TagEnd::Strong
+            | TagEnd::Strikethrough
+            | TagEnd::Link => {
                 self.styles.pop();
             }
             _ => {}
@@ -286,5 +311,16 @@ mod tests {
         );
         check("> said\n\n---\nx", 10, "│ said\n\n──────────\n\nx");
         check("half a **bol", 20, "half a **bol");
+        let table = "| a | why |\n|-|-|\n| `日本` | one two three |\n| b | |";
+        check(
+            table,
+            30,
+            "a     why\n────  ─────────────\n日本  one two three\nb",
+        );
+        check(
+            table,
+            14,
+            "a     why\n────  ────────\n日本  one two\n      three\nb",
+        );
     }
 }

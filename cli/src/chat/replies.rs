@@ -133,6 +133,7 @@ impl Chat {
     fn said(&mut self, id: u64, purpose: &Purpose, line: &Value) {
         match text(&line["type"]) {
             "progress" => self.conversation.doing(text(&line["text"])),
+            "output" => self.conversation.command_printed(text(&line["text"])),
             "note" => self.conversation.told(text(&line["text"])),
             "warning" => self.conversation.warned(text(&line["text"])),
             "question" => self.asked(line, Some(id)),

@@ -63,6 +63,7 @@ impl<'a> Runner<'a> {
         let (says, hears) = sync_channel(LINES_WAITING_MAX);
         let mut requests = Requests::new(invocation, global);
         requests.background = invocation.background.clone();
+        requests.mode = Some(chat.mode.clone());
         Ok(Self {
             invocation,
             pasted_images: Vec::new(),

@@ -1,10 +1,10 @@
 //! What begins with `/`: the few commands of the chat itself, and every verb of the command line.
 
-use super::modes::ChatMode;
 use crate::args::{self, Cli, Command, CreateWhat, ExportWhat, ImportWhat};
 use crate::custom_commands::{CustomCommands, words};
 use crate::error::Error;
 use aiex_contract::EFFORTS;
+use aiex_executor::Mode;
 use clap::error::ErrorKind;
 use std::ffi::OsString;
 
@@ -28,11 +28,12 @@ const COMMANDS: &[CommandHelp] = &[
         "review",
         "[turn|session|BRANCH]: /diff, with tests and a model",
     ),
-    named("mode", "ask|edits|plan: sets the mode, like Shift-Tab"),
+    named("mode", "ask|edits|auto|plan: sets the mode, like Shift-Tab"),
     named("model", "NAME: switches to another model"),
     named("effort", "LEVEL|default: sets the reasoning effort"),
     named("files", "browses the project, like Ctrl-F"),
     named("background", "[stop]: lists or stops background commands"),
+    named("mcp", "the MCP servers, and whether they answer"),
     named("remember", "TEXT: saves a fact in AGENTS.md"),
     named("cost", "tokens and cost of this session"),
     named(
@@ -77,7 +78,7 @@ pub(crate) enum SlashCommand {
     Open(Option<String>),
     History,
     Model(String),
-    Mode(ChatMode),
+    Mode(Mode),
     /// `None`: as the provider is configured.
     Effort(Option<String>),
     Files,
@@ -117,9 +118,10 @@ pub(crate) fn read(line: &str) -> Result<SlashCommand, Error> {
             ));
         }
         ["model"] => return read("list models"),
+        ["mcp"] => return read("list servers --check"),
         ["resume" | "sessions"] => return Ok(SlashCommand::Sessions),
         ["files"] => return Ok(SlashCommand::Files),
-        ["plan"] => return Ok(SlashCommand::Mode(ChatMode::Plan)),
+        ["plan"] => return Ok(SlashCommand::Mode(Mode::Plan)),
         ["mode", ..] => return mode(&texts[1..].join(" ")),
         ["effort", "default"] => return Ok(SlashCommand::Effort(None)),
         ["effort", level] if EFFORTS.contains(&level) => {
@@ -186,15 +188,11 @@ fn remember(line: &str) -> Result<SlashCommand, Error> {
 }
 
 fn mode(name: &str) -> Result<SlashCommand, Error> {
-    let is_meant =
-        |it: &ChatMode| it.name() == name || it.name().split(' ').any(|word| word == name);
-    let mode = ChatMode::ALL
-        .into_iter()
-        .find(is_meant)
-        .map(SlashCommand::Mode);
+    let is_meant = |it: &Mode| it.name() == name || it.name().split(' ').any(|word| word == name);
+    let mode = Mode::ALL.into_iter().find(is_meant).map(SlashCommand::Mode);
     mode.ok_or_else(|| {
         Error::usage(
-            "/mode takes ask, edits or plan",
+            "/mode takes ask, edits, auto or plan",
             "Shift-Tab switches to the next mode",
         )
     })

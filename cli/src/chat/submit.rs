@@ -174,6 +174,7 @@ impl Chat {
         self.conversation.typed(&typed, purpose == Purpose::Turn);
         if let Command::Ask(ask) = &cli.command {
             self.is_planning = ask.way.plan;
+            self.mode.set(ask.way.mode().unwrap_or(self.mode.get()));
             self.conversation.attached(ask.image.len());
         }
         self.run(cli, purpose);

@@ -31,6 +31,7 @@ pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
         .image
         .iter()
         .map(|it| images::read(&invocation.environment.cwd.join(it)));
+    let mode = args.way.mode().unwrap_or_default();
     let options = AskOptions {
         images: files
             .chain(args.attached.into_iter().map(Ok))
@@ -51,7 +52,7 @@ pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
     let change = ChangeOptions {
         // a node before 0.3.0 knows no plans
         dry_run: args.change.dry_run || options.plan,
-        accepts_edits: args.way.accept_edits,
+        mode,
         ..args.change
     };
     let order = Order {

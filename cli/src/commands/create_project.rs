@@ -142,6 +142,7 @@ fn refuse_where_limited(site: &TargetDirectory) -> Result<(), Error> {
     };
     let settings = ProjectSettings::load(umbrella)?;
     let limits = Limits {
+        is_plan: false,
         dry_run: false,
         read_only: settings.read_only,
         denied_tools: settings.deny_tools,
@@ -172,6 +173,8 @@ fn approve(
         changes: Vec::new(),
         is_repeated: false,
         open_needs: Vec::new(),
+        cautions: Vec::new(),
+        is_confined: false,
     };
     let has_person = !matches!(invocation.person, Person::Nobody);
     let mut approver = Approver::new(workplace.state.clone(), yes, has_person);

@@ -50,6 +50,7 @@ impl Tested {
 
 fn refuse_where_limited(workplace: &Workplace) -> Result<(), Error> {
     let limits = Limits {
+        is_plan: false,
         dry_run: false,
         read_only: workplace.settings.read_only,
         denied_tools: workplace.settings.deny_tools.clone(),

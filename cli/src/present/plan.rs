@@ -40,7 +40,18 @@ pub(crate) fn drawn(plan: &PlannedEffect, theme: Theme) -> String {
             port,
             ..
         } => {
-            let lines = joined_words(argv, env, "\n│ ");
+            let lines = match &argv[..] {
+                // quoted again, each `'` of a script would be `'\''`
+                [shell, option, script]
+                    if option == "-c" && shell.ends_with("sh") && script.contains(['\'', '\n']) =>
+                {
+                    let lines = script
+                        .split('\n')
+                        .map(|line| format!("\n│ {}", one_line(line)));
+                    joined_words(&argv[..2], env, "") + &String::from_iter(lines)
+                }
+                _ => joined_words(argv, env, "\n│ "),
+            };
             let lines = lines.lines().map(|line| theme.strong(line));
             let remark = background.then(|| theme.warning(&in_background(*port)));
             Vec::from_iter(lines.chain(remark)).join("\n")
@@ -72,6 +83,16 @@ pub(crate) fn drawn(plan: &PlannedEffect, theme: Theme) -> String {
     format!("  {}", lines.replace('\n', "\n  "))
 }
 
+/// The diffs of a recorded plan that changes files.
+pub(crate) fn planned_diff(plan: &aiex_contract::Content, theme: Theme) -> Option<String> {
+    let plan: aiex_contract::CallPlan = serde_json::from_str(plan.text()?).ok()?;
+    let PlannedEffect::Change { files } = plan.effect else {
+        return None;
+    };
+    let lines = Vec::from_iter(files.iter().map(|file| file_lines(file, theme)));
+    Some(format!("  {}", lines.join("\n").replace('\n', "\n  ")))
+}
+
 /// All that would happen, in one line.
 pub(crate) fn title(plan: &PlannedEffect) -> String {
     // first, as a long title is cut
@@ -89,6 +110,16 @@ pub(crate) fn access_lines(plan: &PlannedEffect) -> Vec<String> {
         .into_iter()
         .flat_map(|it| it.lines())
         .map(|it| one_line(&it))
+        .collect()
+}
+
+/// Why hooks and the person's settings want a yes.
+pub(crate) fn caution_lines(cautions: &[String]) -> Vec<String> {
+    let texts = cautions
+        .iter()
+        .map(|caution| format!("Asked because {caution}"));
+    texts
+        .flat_map(|text| Vec::from_iter(text.lines().map(one_line)))
         .collect()
 }
 

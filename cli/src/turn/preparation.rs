@@ -6,6 +6,7 @@ use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
 use crate::person::Person;
 use aiex_executor::tool_host::{ExecutorLocation, Limits, Starting, ToolHost};
+use aiex_executor::{Mode, SharedMode, mcp_servers};
 use aiex_tool_calls::EditFile;
 use aiex_tools::Attendance;
 
@@ -33,6 +34,7 @@ pub(super) fn prepare<'a>(
     let settings = invocation.settings(model)?;
     let limits = Limits {
         dry_run: change.dry_run,
+        is_plan: change.mode == Mode::Plan,
         ..workplace.limits()
     };
     let allow_unchecked = change.allow_unchecked || settings.allow_unchecked;
@@ -43,14 +45,12 @@ pub(super) fn prepare<'a>(
             &workplace,
             attendance == Attendance::Asked && !change.dry_run,
         )?;
-        with_hooks(
-            invocation,
-            &workplace,
-            invocation.working_tree(&workplace, &settings),
-        )
+        with_hooks(&workplace, invocation.working_tree(&workplace, &settings))
     } else {
         invocation.working_tree(&workplace, &settings)
     };
+    let external_tools = mcp_servers::offer(&workplace.state, &place.servers);
+    let of_chat = invocation.mode.clone().filter(|_| is_conversation);
     // The executor probes the sandbox on its own thread while the node is found.
     let tools = ToolHost::start(ExecutorLocation {
         allow_unchecked,
@@ -66,7 +66,8 @@ pub(super) fn prepare<'a>(
         model: settings.model.clone().unwrap_or_default(),
         reconnect_deadline_ms: settings.reconnect_deadline_ms,
         yes: change.yes,
-        accepts_edits: change.accepts_edits,
+        mode: of_chat.unwrap_or_else(|| SharedMode::new(change.mode)),
+        external_tools,
         allow_unchecked,
         approve_here: settings.approve_here,
         invocation,
@@ -89,7 +90,8 @@ impl<'a> PreparedTurn<'a, Starting> {
             model: self.model,
             reconnect_deadline_ms: self.reconnect_deadline_ms,
             yes: self.yes,
-            accepts_edits: self.accepts_edits,
+            mode: self.mode,
+            external_tools: self.external_tools,
             allow_unchecked: self.allow_unchecked,
             approve_here: self.approve_here,
         })

@@ -13,6 +13,8 @@ use aiex_tool_calls::{Commit, RunCommand, RunSubtask, UpdateSteps, headline};
 
 /// Lines of one tool's output that are shown when it failed.
 const FAILURE_LINES_SHOWN: usize = 12;
+const ENDING_LINES_SHOWN: usize = 4;
+const LINE_CHARS_MAX: usize = 600;
 
 /// What goes on after an event, for the spinner.
 pub(crate) fn activity(event: &Event) -> Option<String> {
@@ -30,6 +32,15 @@ pub(crate) fn activity(event: &Event) -> Option<String> {
     }
 }
 
+/// What is shown of a finished call.
+pub(crate) struct StepLines {
+    pub(crate) heading: String,
+    /// Of its output.
+    pub(crate) excerpt: Vec<String>,
+    /// Diffs and the verdict.
+    pub(crate) rest: Vec<String>,
+}
+
 /// The lines an event leaves behind on stderr.
 pub(crate) fn step(
     event: &Event,
@@ -37,6 +48,19 @@ pub(crate) fn step(
     with_diffs: bool,
     theme: Theme,
 ) -> Option<String> {
+    step_lines(event, used, with_diffs, theme).map(|lines| {
+        [vec![lines.heading], lines.excerpt, lines.rest]
+            .concat()
+            .join("\n")
+    })
+}
+
+pub(crate) fn step_lines(
+    event: &Event,
+    used: Option<&ToolUse>,
+    with_diffs: bool,
+    theme: Theme,
+) -> Option<StepLines> {
     match event {
         // A call that failed ends its turn in the same append; the end says why, once.
         Event::ModelCallFailed { .. } => None,
@@ -58,10 +82,16 @@ pub(crate) fn step(
             let tool = used.map_or("", |used| &used.name);
             let text = output.text().unwrap_or_default();
             let (ended, text) = match status.as_str() {
-                "ok" if tool == RunCommand::NAME
-                    && accesses.iter().any(|it| it.operation == "grant") =>
+                "ok" if tool == RunCommand::NAME && !text.starts_with("background command ") => {
+                    (String::new(), last_lines(text, ENDING_LINES_SHOWN))
+                }
+                "failed"
+                    if tool == RunCommand::NAME
+                        && let Some((end, _)) = text
+                            .split_once(" after ")
+                            .filter(|(end, _)| !end.contains('\n')) =>
                 {
-                    (String::new(), last_lines(text))
+                    (end.to_owned(), last_lines(text, FAILURE_LINES_SHOWN - 1))
                 }
                 "ok" => (
                     String::new(),
@@ -70,7 +100,7 @@ pub(crate) fn step(
                 "denied" => ("denied".to_owned(), text.to_owned()),
                 _ => explained(tool, text, verdict.as_ref()),
             };
-            let mut lines = vec![match status.as_str() {
+            let heading = match status.as_str() {
                 "ok" if verdict.as_ref().is_some_and(|it| it.obstacle().is_some()) => format!(
                     "{} {line}{}: not checked",
                     theme.warning("!"),
@@ -79,9 +109,8 @@ pub(crate) fn step(
                 "ok" => format!("{} {line}{}", theme.good("✓"), changed(changes, theme)),
                 "denied" => format!("{} {line}: {ended}", theme.warning("−")),
                 _ => format!("{} {line}: {ended}", theme.bad("✗")),
-            }];
-            lines.extend(overwritten(accesses, theme));
-            lines.extend(indented(&text, theme));
+            };
+            let mut lines = overwritten(accesses, theme);
             if with_diffs {
                 lines.extend(changes.iter().filter_map(|change| file_diff(change, theme)));
             }
@@ -91,7 +120,11 @@ pub(crate) fn step(
                     .filter(|it| it.applies())
                     .map(|verdict| ladder(verdict, theme)),
             );
-            Some(lines.join("\n"))
+            Some(StepLines {
+                heading,
+                excerpt: indented(&text, theme),
+                rest: lines,
+            })
         }
         _ => None,
     }
@@ -130,7 +163,7 @@ fn for_the_person(used: &ToolUse, output: &str) -> String {
     }
     let is_told =
         match &*used.name {
-            RunSubtask::NAME => return output.to_owned(),
+            RunSubtask::NAME | aiex_tool_calls::Evaluate::NAME => return output.to_owned(),
             aiex_tool_calls::EditFiles::NAME => {
                 return Vec::from_iter(
                     output
@@ -158,15 +191,22 @@ fn for_the_person(used: &ToolUse, output: &str) -> String {
         .to_owned()
 }
 
-/// Of a command beyond the sandbox: what was pushed, or the address of a pull request.
-fn last_lines(output: &str) -> String {
+/// Of a command, without the line that says how it ended. Its end has the count of failures, or what was pushed.
+fn last_lines(output: &str, count: usize) -> String {
     let lines = Vec::from_iter(
         output
             .lines()
             .skip(1)
-            .filter(|it| !it.is_empty() && !it.ends_with(']')),
+            .filter(|line| !line.trim().is_empty()),
     );
-    lines[lines.len().saturating_sub(4)..].join("\n")
+    let left_out = lines.len().saturating_sub(count);
+    if left_out <= 1 {
+        return lines.join("\n");
+    }
+    format!(
+        "… {left_out} earlier lines\n{}",
+        lines[left_out..].join("\n")
+    )
 }
 
 fn indented(text: &str, theme: Theme) -> Vec<String> {
@@ -174,10 +214,14 @@ fn indented(text: &str, theme: Theme) -> Vec<String> {
     let all = text.lines().count();
     let mut lines: Vec<String> = text
         .lines()
-        .take(FAILURE_LINES_SHOWN)
-        .map(|line| format!("  {}", theme.faint(line)))
+        .take(if all == FAILURE_LINES_SHOWN + 1 {
+            all
+        } else {
+            FAILURE_LINES_SHOWN
+        })
+        .map(|line| format!("  {}", theme.faint(&format!("{line:.LINE_CHARS_MAX$}"))))
         .collect();
-    if all > FAILURE_LINES_SHOWN {
+    if all > lines.len() {
         lines.push(theme.faint(&format!("  … {} more lines", all - FAILURE_LINES_SHOWN)));
     }
     lines

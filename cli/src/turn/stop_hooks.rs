@@ -7,32 +7,21 @@ use crate::rulings::{self, Door};
 use aiex_executor::tool_host::{self, ExecutorLocation};
 use aiex_policy::Deed;
 use aiex_tool_calls::RunCommand;
-use aiex_tools::{Grant, HookEvent};
+use aiex_tools::{Grant, HookAnswer, HookEvent};
 
-/// With the granted hooks, and the folder in which people keep their scripts.
-pub(super) fn with_hooks(
-    invocation: &Invocation,
-    workplace: &Workplace,
-    mut place: ExecutorLocation,
-) -> ExecutorLocation {
+/// With the granted hooks.
+pub(super) fn with_hooks(workplace: &Workplace, mut place: ExecutorLocation) -> ExecutorLocation {
     let hooks = workplace.setup.hooks.iter().map(|it| it.1.clone());
     place.hooks = hooks
         .filter(|it| place.grants.contains(&Grant::Hook(it.script.clone())))
         .collect();
-    let scripts = invocation
-        .environment
-        .home
-        .as_ref()
-        .map(|it| it.join(".claude/hooks"));
-    place
-        .read_outside
-        .extend(scripts.filter(|it| it.is_dir() && !place.hooks.is_empty()));
     place
 }
 
 /// What the model should be told, if a hook does not accept the turn's end.
 pub(super) fn objection(
     invocation: &Invocation,
+    session_id: &str,
     is_repeated: bool,
 ) -> Result<Option<String>, Error> {
     let workplace = invocation.workplace()?;
@@ -45,7 +34,6 @@ pub(super) fn objection(
         return Ok(None);
     }
     let place = with_hooks(
-        invocation,
         &workplace,
         invocation.tools_place(&workplace, &invocation.settings(None)?),
     );
@@ -76,8 +64,9 @@ pub(super) fn objection(
         );
         let cancellation = executor.cancellation();
         invocation.output.progress("running a Stop hook");
+        let session_id = session_id.to_owned();
         std::thread::spawn(move || {
-            tell.send(executor.stop_hook(&hook, &permission.restrictions, is_repeated))
+            tell.send(executor.stop_hook(&hook, &permission.restrictions, &session_id, is_repeated))
                 .is_ok()
         });
         let report =
@@ -86,7 +75,7 @@ pub(super) fn objection(
         invocation.output.rest();
         if let Some(report) = report? {
             invocation.output.warn(&printable(&report.said));
-            objections.extend(report.objects.then_some(report.said));
+            objections.extend((report.answer == HookAnswer::Objects).then_some(report.said));
         }
     }
     Ok((!objections.is_empty()).then(|| objections.join("\n")))

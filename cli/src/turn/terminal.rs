@@ -20,8 +20,10 @@ pub(super) struct TerminalFrontend<'a> {
 
 impl<'a> TerminalFrontend<'a> {
     pub(super) fn new(invocation: &'a Invocation, local: Option<LocalNode>) -> Self {
+        let mut view = View::new(&invocation.output);
+        view.is_in_chat = invocation.mode.is_some();
         Self {
-            view: View::new(&invocation.output),
+            view,
             questioner: Questioner::new(invocation),
             interrupt: invocation.interrupt.clone(),
             local,
@@ -48,6 +50,7 @@ impl Frontend for TerminalFrontend<'_> {
                 reason,
             } => view.reconnecting(attempt, waited_ms, reason)?,
             Notice::Progress(line) => view.output.progress(line),
+            Notice::Output(lines) => view.command_output(lines),
             Notice::Warning(text) => view.output.warn(&printable(text)),
             Notice::Remark(text) => view.output.note(&printable(text)),
             Notice::Decided { tool, decision } => view.approval(tool, decision)?,

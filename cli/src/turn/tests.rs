@@ -51,6 +51,7 @@ fn scene(tool: &'static str, arguments: serde_json::Value) -> Scene {
         _dir: dir,
         node,
         invocation: Invocation {
+            mode: None,
             named: std::sync::OnceLock::new(),
             dispatch: crate::commands::run,
             background: aiex_tools::BackgroundCommands::default(),
@@ -222,7 +223,7 @@ fn a_turn_left_by_another_terminal_is_finished_here() {
             keep_failed: false,
             dry_run: false,
             yes: true,
-            accepts_edits: false,
+            mode: Default::default(),
         },
     )
     .expect("a turn");

@@ -8,7 +8,7 @@ use crate::cost::{self, PriceList};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::output::{Output, printable};
-use crate::present::plan::drawn;
+use crate::present::plan::{drawn, planned_diff};
 use crate::present::team_events;
 use aiex_contract::{AskOptions, Event, PlannedEffect, StopReason, TurnEnd, text_of};
 use aiex_executor::{Decision, Ending, Progress, TurnReport};
@@ -38,6 +38,9 @@ pub(crate) struct View<'a> {
     pub(super) sent: AskOptions,
     /// Thinking that is not printed yet.
     thought: String,
+    pub(super) is_in_chat: bool,
+    /// The diff of the call that waits for its yes, by the call's id.
+    planned: Option<(String, String)>,
 }
 
 /// A session that moves to another node is back sooner than this; such a pause is nobody's business.
@@ -54,6 +57,8 @@ impl<'a> View<'a> {
             break_told: false,
             sent: AskOptions::default(),
             thought: String::new(),
+            is_in_chat: false,
+            planned: None,
         }
     }
 
@@ -118,6 +123,22 @@ impl<'a> View<'a> {
                     ),
                     Event::ModelCallIntended { shown, .. } => {
                         crate::present::transcript::context_lines(shown, theme)
+                    }
+                    Event::CallPlanned { call_id, plan, .. } => {
+                        self.planned =
+                            planned_diff(plan, theme).map(|diff| (call_id.clone(), diff));
+                        None
+                    }
+                    // its tests may take minutes
+                    Event::ApprovalDecided {
+                        call_id,
+                        granted: true,
+                        ..
+                    } if self.output.live
+                        && !progress.is_guarded(call_id)
+                        && let Some((_, diff)) = self.planned.take_if(|(id, _)| id == call_id) =>
+                    {
+                        self.previewed.insert(call_id.clone()).then_some(diff)
                     }
                     Event::ApprovalDecided { call_id, .. } if !progress.is_guarded(call_id) => None,
                     _ => team_events::line(other, theme),
@@ -313,6 +334,13 @@ impl<'a> View<'a> {
             if let Some(plan) = plan {
                 self.output.note(&drawn(plan, theme));
             }
+        }
+    }
+
+    /// Only the chat has a place for it; elsewhere the spinner has the last line.
+    pub(crate) fn command_output(&self, lines: &str) {
+        if self.is_in_chat {
+            let _chat_may_have_left = self.line(|| json!({"type": "output", "text": lines}));
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::{
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, OnceLock},
 };
 
 use crate::{
@@ -13,11 +13,16 @@ use crate::{
     policy::OutsideDirectory,
 };
 
+/// What paths in the session's scratch directory begin with.
+pub const SCRATCH: &str = "$SCRATCH/";
+
 /// All directories the file tools reach.
 #[derive(Debug, Clone)]
 pub(crate) struct Workspace {
     project: Root,
     outside: Vec<Root>,
+    /// Known when a turn begins.
+    scratch: Arc<OnceLock<Root>>,
 }
 
 /// A path text, resolved to the root it lies beneath.
@@ -41,6 +46,7 @@ impl Workspace {
     ) -> Result<Self> {
         Ok(Self {
             project: Root::open(project, true)?.without(hidden),
+            scratch: Arc::default(),
             outside: outside
                 .iter()
                 .map(|allowed| Ok(Root::open(&allowed.path, allowed.writable)?.without(hidden)))
@@ -52,8 +58,15 @@ impl Workspace {
     pub(crate) fn under(&self, rules: &Arc<FileRules>) -> Self {
         Self {
             project: self.project.under(rules),
+            scratch: Arc::clone(&self.scratch),
             outside: self.outside.iter().map(|root| root.under(rules)).collect(),
         }
+    }
+
+    pub(crate) fn set_scratch(&self, directory: &Path) -> Result<()> {
+        let root = Root::open(directory, true)?;
+        self.scratch.get_or_init(|| root);
+        Ok(())
     }
 
     pub(crate) fn project(&self) -> &Root {
@@ -86,6 +99,18 @@ impl Workspace {
 
     /// Resolves a path text: relative to the project, or absolute beneath an allowed directory.
     pub(crate) fn place(&self, text: &str) -> Result<ResolvedPath<'_>> {
+        if let Some(rest) = self.in_scratch(text) {
+            let root = self.scratch.get().ok_or_else(|| Error::PathRefused {
+                path: text.to_owned(),
+                reason: "only a session has $SCRATCH",
+            })?;
+            let path = WorkspacePath::parse(&format!("./{rest}"))?;
+            return Ok(ResolvedPath {
+                root,
+                shown: format!("{SCRATCH}{}", path.as_str()),
+                path,
+            });
+        }
         if text.starts_with('/') {
             for root in &self.outside {
                 // compared name by name, so that /data-evil is not taken for /data
@@ -110,6 +135,15 @@ impl Workspace {
             shown: path.to_string(),
             path,
         })
+    }
+
+    fn in_scratch<'t>(&self, text: &'t str) -> Option<&'t str> {
+        let real = self.scratch.get().and_then(|root| root.location().to_str());
+        let mut rests = ["$SCRATCH", "${SCRATCH}"]
+            .into_iter()
+            .chain(real)
+            .filter_map(|name| text.strip_prefix(name));
+        rests.find(|rest| rest.is_empty() || rest.starts_with('/'))
     }
 
     /// Models write a path of the project as if the project were the whole disk, or from where it really is.

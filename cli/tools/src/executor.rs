@@ -3,6 +3,7 @@
 //! Blocking; the caller gives it a thread. The VMs that it keeps for verdicts end when its last clone is dropped. Several
 //! executors of one project, in one process or more, may share a state directory.
 
+mod agent_settings;
 mod apply;
 mod background_writes;
 mod checkpointing;
@@ -12,8 +13,10 @@ mod compact_edits;
 mod external_tools;
 mod finish_write;
 mod folder_rules;
+mod guards;
 mod guess_path;
 mod interrupted_calls;
+mod options;
 mod outcome_builder;
 mod plan_writes;
 mod prepared_call;
@@ -23,6 +26,7 @@ mod restricted;
 mod seen_versions;
 mod session_base;
 mod session_record;
+mod sight;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -52,7 +56,8 @@ use crate::{
 use aiex_verification::output_sanitizing::bounded;
 pub(crate) use background_writes::BackgroundWrites;
 pub use commands::{
-    CheckupLine, GuestWork, Hook, HookEvent, HookReport, ProjectGit, Requested, ServerLaunch,
+    CheckupLine, GuestWork, Hook, HookAnswer, HookEvent, HookReport, ProjectGit, Requested,
+    ServerLaunch, shell_line,
 };
 use commands::{Copy, TrialVm, TurnMemory, check};
 pub(crate) use commands::{EvaluationVm, ProjectVm};
@@ -121,6 +126,7 @@ pub struct Executor {
     formatted: Arc<Mutex<HashMap<String, bool>>>,
     cancellation: Cancellation,
     progress: Arc<dyn Fn(&str) + Send + Sync>,
+    command_output: Arc<dyn Fn(&str) + Send + Sync>,
     /// Gets what the present request to Mix prints.
     echo: Option<crate::Echo>,
     memory: Arc<Mutex<TurnMemory>>,
@@ -199,6 +205,7 @@ impl Executor {
             formatted: Arc::default(),
             cancellation: Cancellation::new()?,
             progress: Arc::new(|_| {}),
+            command_output: Arc::new(|_| {}),
         };
         executor.worktrees().enter();
         // whoever holds the lock is alive and completes its own write
@@ -206,59 +213,6 @@ impl Executor {
             executor.recover(&lock)?;
         }
         Ok(executor)
-    }
-
-    /// Has programs say what they are at while they run, a line at a time.
-    #[must_use]
-    pub fn telling_progress(mut self, tell: impl Fn(&str) + Send + Sync + 'static) -> Self {
-        self.progress = Arc::new(tell);
-        self
-    }
-
-    /// Has the person asked when a check needs a service or a variable that they have not decided about. With a yes the
-    /// check is tried again.
-    #[must_use]
-    pub fn offering_grants(
-        mut self,
-        ask: impl Fn(&[Grant]) -> Option<bool> + Send + Sync + 'static,
-    ) -> Self {
-        self.offer = Arc::new(ask);
-        self
-    }
-
-    /// Lends the code graph, for `query_code`, `refactor` and `read_docs`.
-    #[must_use]
-    pub fn analysing_with(mut self, analysis: Arc<dyn CodeAnalysis>) -> Self {
-        self.analysis = Some(analysis);
-        self
-    }
-
-    /// Has the proxy's connections made elsewhere.
-    #[must_use]
-    pub fn dialling_through(mut self, tunnel: Option<crate::Tunnel>) -> Self {
-        self.tunnel = tunnel;
-        self
-    }
-
-    /// Has background commands live as long as these do, not only as long as this executor.
-    #[must_use]
-    pub fn keeping_commands_in(mut self, background: BackgroundCommands) -> Self {
-        self.background = background;
-        self
-    }
-
-    /// Has the project's VM started as soon as a source file is written. Whoever asks for it cancels at the end.
-    #[must_use]
-    pub const fn warming_up(mut self) -> Self {
-        self.warms_up = true;
-        self
-    }
-
-    /// Keeps the tree read-only for the project's code, such as `mix.exs` and formatters, until a call that needs a yes runs.
-    #[must_use]
-    pub fn before_any_yes(self) -> Self {
-        self.may_write.store(false, Ordering::Relaxed);
-        self
     }
 
     /// The real paths of the files that a write would change; none for other calls, and for one that would fail.
@@ -366,20 +320,25 @@ impl Executor {
     fn carry_out(&self, call: &ToolCall, key: &CallKey) -> Result<ToolOutcome> {
         let mut trail = AccessLog::default();
         // a prepared call has passed these before its question
-        if self.prepared.is_none()
-            && let Err(error) = self
-                .check_private(call)
-                .and_then(|()| self.hooks_before(call, &[], &mut trail))
-        {
-            trail.refused("execute", &call.name, &error);
-            return Ok(OutcomeBuilder::error(&error, trail));
-        }
+        let guarded = match &self.prepared {
+            Some(prepared) => Ok(prepared.for_model.clone()),
+            None => self.pass_guards_unasked(call, &mut trail),
+        };
+        let for_model = match guarded {
+            Ok(for_model) => for_model,
+            Err(error) => {
+                trail.refused("execute", &call.name, &error);
+                return Ok(OutcomeBuilder::error(&error, trail));
+            }
+        };
+        self.git().settle_left_quarantine();
         if call.name != Evaluate::NAME && effect_of(&call.name).is_some_and(|it| it != Effect::Read)
         {
             self.end_evaluation();
         }
         let mut outcome = self.guarded_for(call).run_tool(call, key)?;
         outcome.accesses.extend(trail.into_records());
+        OutcomeBuilder::add_remarks(&mut outcome, &for_model);
         self.hooks_after(call, &mut outcome);
 
         self.with_deny_list(Vec::new())
@@ -431,7 +390,17 @@ impl Executor {
     /// Runs a job, and tells its name with the last line that it wrote.
     fn run_job(&self, name: &str, job: &Job) -> Result<Finished> {
         (self.progress)(name);
-        self.run_masked(job, &|line| (self.progress)(&format!("{name}: {line}")))
+        self.run_masked(job, &|lines| self.tell_output(name, job, lines))
+    }
+
+    fn tell_output(&self, name: &str, job: &Job, lines: &str) {
+        (self.progress)(&format!(
+            "{name}: {:.200}",
+            lines.lines().next_back().unwrap_or_default()
+        ));
+        if job.is_command {
+            (self.command_output)(lines);
+        }
     }
 
     fn sandbox(&self) -> &Sandbox {

@@ -16,8 +16,10 @@ pub(crate) struct FileRules {
     pub(crate) restrictions: Restrictions,
     /// The policy has rules about files, so no command runs where they cannot be masked.
     pub(crate) are_binding: bool,
-    /// A file that may not be read may also be in Git's history.
-    pub(crate) hides_history: bool,
+    /// The policy closes a file, which may also be in Git's history.
+    pub(crate) closes_history: bool,
+    /// The jobs of this call get no `.git` that holds a file which they may not read.
+    pub(crate) guards_history: bool,
 }
 
 impl FileRules {

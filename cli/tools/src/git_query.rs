@@ -108,13 +108,21 @@ pub(crate) fn arguments(query: GitQuery, revision: Option<&str>) -> Vec<String> 
 pub(crate) fn pathspecs<'p>(path: &str, left_out: impl Iterator<Item = &'p str>) -> Vec<String> {
     let path = if path.is_empty() { "." } else { path };
     let mut words = vec!["--".to_owned(), format!(":(literal){path}")];
-    for pattern in left_out {
+    words.extend(matching(left_out, "exclude,icase"));
+    words
+}
+
+/// Pathspecs with this magic for all that the patterns of a rule cover.
+pub(crate) fn matching<'p>(
+    patterns: impl Iterator<Item = &'p str>,
+    magic: &'static str,
+) -> impl Iterator<Item = String> {
+    patterns.flat_map(move |pattern| {
         // Git has more wildcards than rules have, and ignores the case of ASCII only
         let is_special = |it: char| !it.is_ascii() || "?[\\".contains(it);
         let pattern = pattern.trim_end_matches('/').replace(is_special, "*");
-        words.extend(["", "/*"].map(|below| format!(":(exclude,icase){pattern}{below}")));
-    }
-    words
+        ["", "/*"].map(|below| format!(":({magic}){pattern}{below}"))
+    })
 }
 
 /// A blob or a tree, named by its id, would be shown without its path.

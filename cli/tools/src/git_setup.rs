@@ -9,7 +9,7 @@ use aiex_contract::wildcard_matches;
 use aiex_project_files::{GitSetting, InstalledGit};
 
 use crate::{
-    git_words::{has, may_run_hook},
+    git_words::{has, makes_commits, may_run_hook},
     toolchain::is_program,
 };
 
@@ -19,10 +19,10 @@ const HOOKS: &str = "pre-commit pre-merge-commit prepare-commit-msg commit-msg p
 const PROGRAMS: &str = "core.fsmonitor core.sshcommand core.askpass core.gitproxy credential*.helper gpg*.program gpg.ssh.defaultkeycommand \
     filter.*.clean filter.*.smudge filter.*.process merge.*.driver diff.external diff.*.command diff.*.textconv remote.*pack trailer.*.c* hook.*.command";
 /// Settings under which Git in the sandbox would do something else than the person's.
-const NOT_IMITATED: &str = "merge.*.driver merge.verifysignatures pull.twohead branch.*.mergeoptions branch.autosetupmerge trailer.* hook.* remote.*.promisor core.attributesfile";
+const NOT_IMITATED: &str = "merge.*.driver merge.verifysignatures pull.twohead branch.*.mergeoptions branch.autosetupmerge trailer.* hook.* remote.*.promisor core.attributesfile extensions.refstorage";
 /// Settings that are only values.
 const VALUES: &str = "user.name user.email author.* committer.* core.autocrlf core.eol core.safecrlf core.commentchar commit.cleanup \
-    merge.conflictstyle merge.ff merge.log merge.autostash merge.renormalize merge.rename* rebase.* rerere.*";
+    merge.conflictstyle merge.ff merge.log merge.autostash merge.renormalize merge.rename* rebase.* rerere.* push.default push.autosetupremote push.followtags";
 
 pub(crate) struct GitSetup {
     pub(crate) top: PathBuf,
@@ -64,16 +64,25 @@ impl GitSetup {
             .map(|it| it.value.as_str())
     }
 
-    pub(crate) fn signs(&self) -> bool {
-        self.value("commit.gpgsign")
-            .is_some_and(|it| !it.is_empty() && !has("false no off 0", &it.to_lowercase()))
+    /// True when this subcommand would sign a commit or a tag.
+    pub(crate) fn signs_with(&self, subcommand: &str) -> bool {
+        let key = if subcommand == "tag" {
+            "tag.gpgsign"
+        } else {
+            "commit.gpgsign"
+        };
+        (subcommand == "tag" || makes_commits(subcommand))
+            && self
+                .value(key)
+                .is_some_and(|it| !it.is_empty() && !has("false no off 0", &it.to_lowercase()))
     }
 
     /// The names and real paths of the hooks that one of the subcommands may run.
     pub(crate) fn hooks(&self, subcommands: &[&str]) -> Vec<(&'static str, PathBuf)> {
         let names = HOOKS
             .split_whitespace()
-            .filter(|hook| subcommands.iter().any(|it| may_run_hook(it, hook)));
+            .filter(|hook| subcommands.iter().any(|it| may_run_hook(it, hook)))
+            .filter(|hook| !self.is_idle_stub(hook));
         names
             .filter_map(|name| {
                 Some((
@@ -86,6 +95,20 @@ impl GitSetup {
                 ))
             })
             .collect()
+    }
+
+    /// Husky installs every hook. Each only starts the script of its name, if there is one.
+    fn is_idle_stub(&self, hook: &str) -> bool {
+        let text = || std::fs::read_to_string(self.hooks.join(hook)).unwrap_or_default();
+        self.hooks.ends_with("_")
+            && !self.scripts().join(hook).exists()
+            && text().lines().count() <= 2
+            && text().trim_end().ends_with("/h\"")
+    }
+
+    /// The `url` settings, which say where an address really leads.
+    pub(crate) fn address_rules(&self) -> impl Iterator<Item = &GitSetting> {
+        self.matching("url.*insteadof remote.pushdefault")
     }
 
     /// The real paths of the hooks and of the files with settings. Some projects keep them in the working tree.

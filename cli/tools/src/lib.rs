@@ -22,9 +22,9 @@ mod file_copy;
 mod file_rules;
 mod git_directory;
 mod git_events;
+mod git_quarantine;
 mod git_query;
 mod git_setup;
-mod git_words;
 pub mod images;
 mod ledger;
 mod lock;
@@ -42,6 +42,8 @@ mod unmerged_commits;
 mod walk;
 
 pub use aiex_checkpoints::BaseTree;
+use aiex_tool_calls::git_words;
+
 pub use aiex_contract::{
     FileAccess, GrantRule, Obstacle, PathRule, PutBack, Restrictions, StepStatus, ToolCall,
     ToolOutcome, ToolStatus, UNCHANGED, Verdict, VerdictOutcome, VerdictStep,
@@ -50,6 +52,7 @@ pub use aiex_verification::{
     FileChange, Grant, SyntaxCheck, SyntaxProblem, VerdictPurpose, describe, migrations::Rehearsal,
     output_sanitizing::OUTPUT_BYTES_MAX, suite_projects, test_changes::TestChangeRule,
 };
+pub use allowed_roots::SCRATCH;
 pub use background_commands::BackgroundCommands;
 pub use cancellation::Cancellation;
 pub use code_analysis_trait::{BuildFacts, CodeAnalysis, PlannedRefactoring, SourceTexts};
@@ -57,8 +60,9 @@ pub use confined_directory::{Root, TEXT_BYTES_MAX, TextFile};
 pub use egress::Tunnel;
 pub use error::{Error, Result};
 pub use executor::{
-    Capabilities, CheckupLine, Config, Executor, GuestWork, Hook, HookEvent, HookReport,
-    PreparedCall, ProjectGit, Requested, ServerLaunch, may_hold_secrets, planned_changes,
+    Capabilities, CheckupLine, Config, Executor, GuestWork, Hook, HookAnswer, HookEvent,
+    HookReport, PreparedCall, ProjectGit, Requested, ServerLaunch, may_hold_secrets,
+    planned_changes, shell_line,
 };
 pub use git_directory::{main_checkout, other_worktrees};
 pub use path::{PATH_BYTES_MAX, WorkspacePath};

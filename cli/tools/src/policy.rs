@@ -48,6 +48,8 @@ pub struct Policy {
     pub repository: Option<SharedRepository>,
     pub attendance: Attendance,
     pub deny_list: aiex_policy::DenyList,
+    /// What it names takes a yes of its own.
+    pub ask_list: aiex_policy::DenyList,
     /// Files of the project with deny lists or hooks, which a session could otherwise lift.
     pub guarded_settings: Vec<String>,
     /// Each runs only if it is granted.

@@ -332,7 +332,7 @@ impl Sandbox {
         let mut finished = process::run(
             command,
             Stdio::null(),
-            job.time_limit,
+            job,
             self.watchdog(job),
             &self.cancelled,
             progress,
@@ -342,6 +342,15 @@ impl Sandbox {
             .extend(services.iter().flat_map(Services::take_records));
         self.explain_limits(&mut finished);
         Ok(finished)
+    }
+
+    /// For what has to be put in order after a command, also when that was cancelled.
+    pub(crate) fn run_regardless(&self, job: &Job) -> Result<Finished> {
+        Self {
+            cancelled: Cancellation::new()?,
+            ..self.clone()
+        }
+        .run(job, &|_| {})
     }
 
     /// Names the limit behind a failure, where there is one.

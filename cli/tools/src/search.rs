@@ -49,6 +49,7 @@ pub(crate) struct TextSearch {
     limit: usize,
     lines: Vec<String>,
     has_more: bool,
+    has_context: bool,
     skipped: BTreeMap<SkipReason, Vec<WorkspacePath>>,
     pub(crate) files_searched: usize,
     pub(crate) bytes_searched: u64,
@@ -109,6 +110,7 @@ impl TextSearch {
             limit,
             lines: Vec::new(),
             has_more: false,
+            has_context: context > 0,
             skipped: BTreeMap::new(),
             files_searched: 0,
             bytes_searched: 0,
@@ -137,7 +139,12 @@ impl TextSearch {
         self.files_searched += 1;
         self.bytes_searched += text.size_bytes;
         let sink = FoundLines {
-            path,
+            prefix: if self.has_context {
+                String::new()
+            } else {
+                format!("{path}:")
+            },
+            heading: self.has_context.then(|| path.to_string()),
             matcher: &self.matcher,
             lines: &mut self.lines,
             limit: &mut self.limit,
@@ -216,7 +223,9 @@ impl TextSearch {
 
 /// Takes the lines of one file, in the form of `grep -n`.
 struct FoundLines<'s> {
-    path: &'s WorkspacePath,
+    /// The path, before each line or once above them.
+    prefix: String,
+    heading: Option<String>,
     matcher: &'s RegexMatcher,
     lines: &'s mut Vec<String>,
     limit: &'s mut usize,
@@ -239,9 +248,10 @@ impl Sink for FoundLines<'_> {
         *self.has_more = *self.limit == 0;
         if !*self.has_more {
             *self.limit -= 1;
+            self.lines.extend(self.heading.take());
             self.lines.push(format!(
-                "{}:{}:{}",
-                self.path,
+                "{}{}:{}",
+                self.prefix,
                 found.line_number().unwrap_or(0),
                 self.shown(found.bytes())
             ));
@@ -250,9 +260,9 @@ impl Sink for FoundLines<'_> {
     }
 
     fn context(&mut self, _: &Searcher, near: &SinkContext<'_>) -> std::io::Result<bool> {
+        self.lines.extend(self.heading.take());
         self.lines.push(format!(
-            "{}-{}-{}",
-            self.path,
+            "{}-{}",
             near.line_number().unwrap_or(0),
             self.shown(near.bytes())
         ));

@@ -180,6 +180,20 @@ pub fn withheld_variables(needs: &str, machine: &dyn HostMachine) -> Vec<String>
         .collect()
 }
 
+/// The variables without which a configuration raises, as far as its text says. Those of production are left out.
+pub fn required_variables(configuration: &str) -> impl Iterator<Item = &str> {
+    let shared = configuration.split("== :prod").next().unwrap_or_default();
+    shared.split("System.").filter_map(|call| {
+        let (function, rest) = call.split_once("(\"")?;
+        let (name, rest) = rest.split_once("\")")?;
+        let raises = rest
+            .trim_start()
+            .strip_prefix("||")
+            .is_some_and(|other| other.trim_start().starts_with("raise"));
+        (function == "fetch_env!" || function == "get_env" && raises).then_some(name)
+    })
+}
+
 /// The obstacle of a service that project code cannot reach; `None` for a port that no grant can open.
 pub fn connection(
     host: &str,
@@ -353,6 +367,13 @@ pub fn joined(mut found: Vec<Blocked>) -> Option<Blocked> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_variables_that_the_tests_cannot_do_without_are_offered_together() {
+        let text = r#"System.fetch_env!("A") System.get_env("B") System.get_env("C") || raise "no"
+            if config_env() == :prod do System.fetch_env!("D")"#;
+        assert_eq!(Vec::from_iter(required_variables(text)), ["A", "C"]);
+    }
 
     /// PostgreSQL and Redis run; Redis is forbidden, and 7000 is granted but down.
     struct Laptop;

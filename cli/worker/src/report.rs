@@ -40,6 +40,7 @@ impl WorkerRun {
         let settings = self.limits()?;
         let limits = Limits {
             dry_run: false,
+            is_plan: false,
             read_only: settings.read_only,
             denied_tools: settings.deny_tools,
         };

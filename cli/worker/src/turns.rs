@@ -154,6 +154,7 @@ impl WorkerRun {
         }
         grants.extend(self.launch.services.iter().copied().map(Grant::Service));
         grants.extend(self.launch.variables.iter().cloned().map(Grant::Variable));
+        let setup = aiex_executor::agent_setup::AgentSetup::of_tree(&self.trees.root);
         Ok(ExecutorLocation {
             search_path: self.variables.0.get("PATH").map(Into::into),
             variables: self.variables.clone(),
@@ -161,7 +162,8 @@ impl WorkerRun {
             proposed_checks: self.limits()?.checks,
             tunnel: self.launch.is_pod.then(|| tasks::tunnel(self.link.clone())),
             warms_up: true,
-            deny_list: aiex_executor::agent_setup::AgentSetup::of_tree(&self.trees.root).deny_list,
+            deny_list: setup.deny_list,
+            ask_list: setup.ask_list,
             worker: Some(self.executor_id.clone()),
             grants,
             ..ExecutorLocation::new(self.trees.root.clone(), self.state.clone())
@@ -187,6 +189,7 @@ impl WorkerRun {
             state: self.state.clone(),
             limits: Limits {
                 dry_run: is_plan,
+                is_plan,
                 read_only: limits.read_only,
                 denied_tools: limits.deny_tools,
             },

@@ -3,12 +3,13 @@
 //! A tool that does not exist and arguments that cannot be read are the model's to mend. It is told, and whoever asks for
 //! nothing else several times in a row has its turn ended: every try is paid for. A repeated call runs, until it is a loop.
 
+use crate::config::Tools;
 use crate::prompt::may_use;
 use aiex_session::{
     ContentBlock, ErrorCode, ExternalTool, FinishedToolCall, Message, Role, StopReason,
     ToolCallIntent, Turn, TurnEnd,
 };
-use aiex_tool_calls::{Effect, ReadFile, ReadOutput, effect_of};
+use aiex_tool_calls::{Effect, ReadFile, ReadOutput, Tool, effect_of};
 
 /// What such an answer begins with; no executor's does.
 const NOT_DONE: &str = "Not carried out: ";
@@ -37,6 +38,7 @@ pub(crate) fn sorted(
     turn: &Turn,
     external: &[ExternalTool],
     asked: &[RequestedCall<'_>],
+    tools: Tools,
 ) -> Sorted {
     let mut sorted = Sorted::default();
     for (id, name, arguments) in asked {
@@ -51,7 +53,7 @@ pub(crate) fn sorted(
             sorted.to_run.push(intent((*arguments).to_owned()));
             continue;
         }
-        match judged(turn, name, arguments) {
+        match judged(turn, name, arguments, tools) {
             Ok(meant) => sorted.to_run.push(intent(meant)),
             Err(why) => {
                 let told = format!("{NOT_DONE}{why}");
@@ -83,13 +85,18 @@ pub(crate) fn given_up(turn: &Turn, messages: &[Message], sorted: &Sorted) -> Op
 }
 
 /// The arguments as they are meant, or why the call is not carried out.
-fn judged(turn: &Turn, name: &str, arguments: &str) -> Result<String, String> {
+fn judged(turn: &Turn, name: &str, arguments: &str, tools: Tools) -> Result<String, String> {
+    let only_reads = || {
+        let meant = aiex_tool_calls::understood(name, arguments).unwrap_or_default();
+        matches!(Tool::parse(name, &meant), Ok(Tool::RunCommand(command)) if command.only_reads())
+    };
     if turn.task.ask_options().is_some_and(|it| it.plan)
         && aiex_tool_calls::is_tool(name)
         && aiex_tool_calls::needs_approval(name)
+        && !only_reads()
     {
         return Err(format!(
-            "`{name}` is not available while you plan.\nhint: put this step into the plan"
+            "`{name}` is not available while you plan.\nhint: put this step into the plan; a command with `read_only` runs"
         ));
     }
     if !may_use(&turn.task, name) {
@@ -110,7 +117,11 @@ fn judged(turn: &Turn, name: &str, arguments: &str) -> Result<String, String> {
         format!("{error}\nhint: {}", error.hint())
     })?;
     Ok((name == ReadFile::NAME)
-        .then(|| ReadFile::taking_images(&meant))
+        // a small model would copy the numbers into its edits
+        .then(|| {
+            ReadFile::taking_images(&meant)
+                .or_else(|| ReadFile::numbering(&meant).filter(|_| tools == Tools::All))
+        })
         .flatten()
         .unwrap_or(meant))
 }

@@ -384,7 +384,9 @@ pub(crate) fn may_use(task: &Task, tool: &str) -> bool {
         return task.ask_options().is_some_and(|it| it.subtask_of.is_none());
     }
     match task {
-        Task::Ask { options, .. } if options.plan => !effect.needs_approval(),
+        Task::Ask { options, .. } if options.plan => {
+            !effect.needs_approval() || tool == aiex_tool_calls::RunCommand::NAME
+        }
         Task::Explain { .. } => effect == aiex_tool_calls::Effect::Read,
         Task::CreateTests { .. } => proposed_tests::may_use(tool),
         _ => true,

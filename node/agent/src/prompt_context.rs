@@ -29,7 +29,7 @@ const SITUATION_CHARS_MAX: usize = 2_000;
 /// Pieces of code that are looked for, and files that are shown.
 const HITS_MAX: usize = 24;
 const FILES_MAX: usize = 10;
-/// Paths that are listed; what lists more is `list_files`.
+/// Lines of the list of files; what lists more is `list_files`.
 const PATHS_MAX: usize = 60;
 /// The list of files takes at most this share of the prompt.
 const SHARE: u32 = 20;
@@ -87,7 +87,7 @@ impl LookUp<'_> {
     /// # Errors
     /// The engine's refusal when the task is about something that is not there, and a template's failure.
     pub(crate) fn look(&self) -> Result<Vec<Shown>, ModelFailure> {
-        let question = relevant_files::question_of(self.call);
+        let question = relevant_files::question_of(self.call, self.tools);
         let facts = self.index.map_or_else(
             || Ok(Facts::default()),
             |index| {
@@ -271,20 +271,17 @@ impl LookUp<'_> {
             Tools::Few | Tools::None => "The project's files:\n",
         }
         .to_owned();
-        let mut room = self.prompt_tokens / SHARE;
-        let mut listed = 0;
-        for path in paths.iter().take(PATHS_MAX) {
-            let tokens = self.tokenizer.count(path) + 1;
-            if tokens > room {
-                break;
-            }
-            room -= tokens;
-            listed += 1;
-            text.push_str(&format!("{path}\n"));
+        // a line is about ten tokens
+        let lines_max = PATHS_MAX.min((self.prompt_tokens / SHARE / 10) as usize);
+        let lines = aiex_tool_calls::folder_listing(&paths, lines_max);
+        for line in lines.iter().take(lines_max) {
+            text.push_str(&format!("{line}\n"));
         }
-        let more = paths.len() - listed;
-        if more > 0 {
-            text.push_str(&format!("and {more} more: `list_files` names them\n"));
+        if lines.len() > lines_max {
+            text.push_str(&format!(
+                "and {} more: `list_files` names them\n",
+                lines.len() - lines_max
+            ));
         }
         let text = index.closed().noted(text);
         (!paths.is_empty()).then(|| {
@@ -301,13 +298,16 @@ impl LookUp<'_> {
     fn files(&self, index: &ProjectIndex, question: &str) -> Vec<Shown> {
         let (small, mut hits) = (SmallModel::of(self.tools), index.search(question, HITS_MAX));
         // a capable model does better with its own search than with a guess
-        hits.retain(|hit| small.is_some() || index.is_strong_match(question, hit));
+        let is_free = self.call.task.ask_options().is_some();
+        hits.retain(|hit| match small {
+            Some(_) => true,
+            None if is_free => relevant_files::names(question, hit),
+            None => index.is_strong_match(question, hit),
+        });
         let (hits, copies) = near_copies::split(index, question, hits);
         let mut wanted = relevant_files::paths(index, question, &hits);
-        match small {
-            Some(small) => small.add_files(index, question, &mut wanted),
-            None if self.call.task.ask_options().is_some() => add_tests(index, &mut wanted),
-            None => {}
+        if let Some(small) = small {
+            small.add_files(index, question, &mut wanted);
         }
         let mut room = self.prompt_tokens / 4;
         let mut files: Vec<Shown> = Vec::new();
@@ -372,7 +372,11 @@ impl LookUp<'_> {
             let end = if text.ends_with('\n') { "" } else { "\n" };
             format!("<file path=\"{path}\">\n{text}{end}</file>")
         };
-        let whole = framed(&view.whole);
+        let whole = if self.tools == Tools::All && self.call.task.ask_options().is_some() {
+            framed(&aiex_tool_calls::ReadFile::with_numbers(&view.whole, 1))
+        } else {
+            framed(&view.whole)
+        };
         let tokens = self.tokenizer.count(&whole);
         let is_small = tokens <= WHOLE_TOKENS_MAX && tokens <= room / 2;
         let is_whole = is_small || (tokens <= room && hits.is_empty());

@@ -3,9 +3,10 @@
 //! Nothing here waits, calls or remembers. A node that takes a session over replays its events and asks the
 //! same question; the answer is the same, so the work goes on where it stood (ADR 0003).
 
-use crate::config::Config;
+use crate::config::{Config, Tools};
 use crate::confirmation;
 use crate::invalid_or_repeated_calls::{self, RequestedCall};
+use crate::lost_premise;
 use crate::offline_fallback::speaker;
 use crate::proposed_tests;
 use crate::small_model::SmallModel;
@@ -115,7 +116,7 @@ fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: 
         });
     }
     if !unanswered.is_empty() {
-        return step_of_calls(state, turn, unanswered);
+        return step_of_calls(state, turn, unanswered, limits.tools_of(&turn.model));
     }
     let answered = state
         .turn_messages()
@@ -139,7 +140,7 @@ fn step_of_conversation(state: &State, turn: &Turn, session: SessionId, limits: 
 }
 
 /// The offline engine asks for what it means; a model may be told that it did not.
-fn step_of_calls(state: &State, turn: &Turn, asked: &[RequestedCall<'_>]) -> Step {
+fn step_of_calls(state: &State, turn: &Turn, asked: &[RequestedCall<'_>], tools: Tools) -> Step {
     let messages = state.turn_messages();
     let by_engine = speaker(turn) == OFFLINE || proposed_tests::of_turn(turn, messages).is_some();
     if by_engine {
@@ -151,12 +152,19 @@ fn step_of_calls(state: &State, turn: &Turn, asked: &[RequestedCall<'_>]) -> Ste
         });
         return Step::IntendTools(intents.collect());
     }
-    let mut sorted = invalid_or_repeated_calls::sorted(turn, &state.external_tools, asked);
+    let mut sorted = invalid_or_repeated_calls::sorted(turn, &state.external_tools, asked, tools);
     if let Some(end) = invalid_or_repeated_calls::given_up(turn, messages, &sorted) {
         return Step::Finish(end);
     }
     if !sorted.answered.is_empty() {
         return Step::AnswerTools(sorted.answered);
+    }
+    if let Some(reason) = sorted
+        .to_run
+        .first()
+        .and_then(|call| lost_premise::refusal(state, turn, call))
+    {
+        return Step::AnswerTools(vec![(sorted.to_run.remove(0), reason.to_owned())]);
     }
     match leading_group(sorted.to_run.iter().map(|it| (&*it.name, &*it.arguments))) {
         CallGroup::SideBySide(calls) => Step::IntendTools(sorted.to_run.drain(..calls).collect()),

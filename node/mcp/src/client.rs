@@ -18,6 +18,10 @@ use serde_json::{Map, Value};
 use std::path::Path;
 use std::process::{ChildStdin, ChildStdout};
 
+/// A server's instructions follow the description of its first tool, where every node and every provider takes them.
+pub const INSTRUCTIONS_HEADING: &str = "\n\nFor all tools of this server:\n";
+const INSTRUCTIONS_CHARS_MAX: usize = 4_000;
+
 /// Why the other side cannot be spoken to.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -136,12 +140,20 @@ impl McpClient {
     pub async fn tools(&self) -> Result<Vec<ExternalTool>, Error> {
         let mut tools = self.0.list_all_tools().await.map_err(Error::of_request)?;
         tools.sort_by(|one, other| one.name.cmp(&other.name));
+        let instructions = self
+            .0
+            .peer_info()
+            .and_then(|server| server.instructions.clone())
+            .filter(|text| !text.trim().is_empty());
+        let mut instructions = instructions
+            .map(|text| format!("{INSTRUCTIONS_HEADING}{text:.INSTRUCTIONS_CHARS_MAX$}"));
         Ok(tools
             .into_iter()
             .map(|tool| ExternalTool {
                 input_schema: tool.schema_as_json_value(),
                 name: tool.name.into_owned(),
-                description: tool.description.unwrap_or_default().into_owned(),
+                description: tool.description.unwrap_or_default().into_owned()
+                    + instructions.take().as_deref().unwrap_or_default(),
             })
             .collect())
     }

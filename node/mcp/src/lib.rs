@@ -7,6 +7,6 @@ pub mod code_tools;
 mod oauth;
 mod server;
 
-pub use client::{Error, McpAnswer, McpClient, is_on_loopback};
+pub use client::{Error, INSTRUCTIONS_HEADING, McpAnswer, McpClient, is_on_loopback};
 pub use oauth::OAuthLogin;
 pub use server::{OfferedTool, ToolReply, Toolbox, serve_http, serve_stdio};

@@ -1,4 +1,4 @@
-//! `permissions.deny` of Claude Code's settings, in our terms. It only restricts, so it is obeyed without a question.
+//! `permissions.deny` or `permissions.ask` of Claude Code's settings, in our terms. It only restricts, so it is obeyed without a question.
 
 use crate::patterns::{command_matches, is_path, path_rules};
 use crate::{AccessKind, Deed};
@@ -53,7 +53,39 @@ struct DeniedCall {
 impl DenyList {
     /// Adds an entry such as `Read(./.env)`; false when it cannot be obeyed. `place` makes a path relative to the project.
     pub fn add(&mut self, entry: &str, source: &str, place: impl Fn(&str) -> Vec<String>) -> bool {
-        let explanation = format!("denied by {entry} in {source}");
+        self.add_explained(entry, format!("denied by {entry} in {source}"), place)
+    }
+
+    /// The same for an entry of `permissions.ask`. A tool without a path names calls, and no files.
+    pub fn add_asked(
+        &mut self,
+        entry: &str,
+        source: &str,
+        place: impl Fn(&str) -> Vec<String>,
+    ) -> bool {
+        let explanation = format!("{entry} is under permissions.ask in {source}");
+        if !["Read", "Edit", "Write"].contains(&entry) {
+            return self.add_explained(entry, explanation, place);
+        }
+        let tools = if entry == "Read" {
+            &["Read"][..]
+        } else {
+            &["Edit", "Write"]
+        };
+        self.calls.extend(tools.iter().map(|tool| DeniedCall {
+            tool: (*tool).to_owned(),
+            command: None,
+            explanation: explanation.clone(),
+        }));
+        true
+    }
+
+    fn add_explained(
+        &mut self,
+        entry: &str,
+        explanation: String,
+        place: impl Fn(&str) -> Vec<String>,
+    ) -> bool {
         let (tool, given) = entry
             .strip_suffix(')')
             .and_then(|it| it.split_once('('))
@@ -102,13 +134,34 @@ impl DenyList {
         true
     }
 
+    /// True when it names this input of a hook. The tool has Claude Code's name, and the file is relative to the project.
+    #[must_use]
+    pub fn names_input(&self, tool: &str, command: Option<&str>, file: Option<&str>) -> bool {
+        let rules = if tool == "Read" {
+            &self.unreadable
+        } else {
+            &self.unwritable
+        };
+        let script =
+            command.map(|script| serde_json::json!({"argv": ["sh", "-c", script]}).to_string());
+        file.is_some_and(|file| rules.iter().any(|rule| rule.covers(file)))
+            || script.is_some_and(|script| self.refusal(RunCommand::NAME, &script).is_some())
+            || self
+                .calls
+                .iter()
+                .any(|call| call.command.is_none() && wildcard_matches(&call.tool, tool))
+    }
+
     /// Why a call may not run. Files are left to the executor, which knows the real paths.
     #[must_use]
     pub fn refusal(&self, tool: &str, arguments: &str) -> Option<&str> {
         let deed = std::cell::LazyCell::new(|| Deed::of_call(tool, arguments));
+        // the policy also sees a script that is not plain as `eval SCRIPT`; nobody wrote that word
+        let is_written = |line: &str| !line.starts_with("eval ") || arguments.contains("eval");
         let runs = |pattern: &String| {
             deed.accesses.iter().any(|(kind, line)| {
                 *kind == AccessKind::Command
+                    && is_written(line)
                     && (command_matches(pattern, line)
                         || tool == FetchPage::NAME
                             && command_matches(pattern, &line.to_lowercase()))
@@ -155,6 +208,18 @@ mod tests {
                 "WebFetch(domain:a.test)",
                 "fetch_page",
                 r#"{"url": "https://A.test/b"}"#,
+                true,
+            ),
+            (
+                "Bash(eval:*)",
+                "run_command",
+                r#"{"argv": ["sh", "-c", "ls lib/*.ex | wc -l"]}"#,
+                false,
+            ),
+            (
+                "Bash(eval:*)",
+                "run_command",
+                r#"{"argv": ["sh", "-c", "eval ls"]}"#,
                 true,
             ),
             ("mcp__mail", "mcp__mail__send", "{}", true),

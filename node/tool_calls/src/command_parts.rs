@@ -1,5 +1,6 @@
 //! The commands that one command starts, as far as its words say: those of a shell's script, and of `env` and its like.
 
+use crate::git_words::has;
 use crate::shell_script::{ShellScript, is_assignment};
 
 const PARTS_MAX: usize = 500;
@@ -28,6 +29,45 @@ pub fn plain_commands(words: &[String]) -> Option<Vec<Vec<String>>> {
     let is_script = matches!(shell.as_str(), "sh" | "bash") && option == "-c";
     let script = ShellScript::read(script).filter(|it| is_script && it.is_plain)?;
     Some(script.commands).filter(|it| !it.is_empty())
+}
+
+/// True for a part that only starts other parts.
+pub fn starts_others(words: &[String]) -> bool {
+    words.split_first().is_some_and(|(program, arguments)| {
+        WRAPPERS.contains(&program.as_str()) || script_of(program, arguments).is_some()
+    })
+}
+
+/// True for a command such as `tail -20`, which reads no file but its standard input, and writes none.
+pub fn is_filter(words: &[String]) -> bool {
+    let Some((program, arguments)) = words.split_first() else {
+        return false;
+    };
+    let has_only = |letters: &str, operands: usize| {
+        let is_option = |word: &&String| {
+            word.strip_prefix(['-', '+']).is_some_and(|rest| {
+                !rest.is_empty()
+                    && rest
+                        .chars()
+                        .all(|letter| letter.is_ascii_digit() || letters.contains(letter))
+            })
+        };
+        let others = arguments.iter().enumerate().filter(|(at, word)| {
+            let is_count = *at > 0
+                && word.parse::<u32>().is_ok()
+                && has("-n -c -A -B -C -m", &arguments[at - 1]);
+            !is_option(word) && !is_count
+        });
+        let others = Vec::from_iter(others);
+        others.len() == operands && others.iter().all(|(_, word)| !word.starts_with('-'))
+    };
+    match program.as_str() {
+        "echo" | "true" => true,
+        "head" | "tail" => has_only("nc", 0),
+        "wc" | "sort" | "uniq" | "cat" => has_only("lcwnru", 0),
+        "grep" => has_only("EFivncowABCm", 1),
+        _ => false,
+    }
 }
 
 #[derive(Default)]
@@ -86,6 +126,28 @@ fn script_of(program: &str, arguments: &[String]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_filter_names_no_file() {
+        for (expected, lines) in [
+            (
+                true,
+                "tail -20, tail -n 5, grep -v warning, grep -A 3 -E a|b, wc -l, sort -u",
+            ),
+            (
+                false,
+                "tail .env, grep key .env, grep -r key, grep -f .env, grep --file=.env, sort -o a, cat 1, tee a",
+            ),
+        ] {
+            for line in lines.split(", ") {
+                assert_eq!(
+                    is_filter(&Vec::from_iter(line.split(' ').map(str::to_owned))),
+                    expected,
+                    "{line}"
+                );
+            }
+        }
+    }
 
     #[test]
     fn shells_wrappers_and_paths_hide_no_command() {

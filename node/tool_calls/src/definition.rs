@@ -9,7 +9,8 @@ use crate::{Error, FileRequest, Result};
 pub(crate) const ARGUMENTS_BYTES_MAX: usize = 16 << 20;
 
 /// Arguments that executors of earlier releases refuse; whoever asks leaves out what the executor does not name.
-pub const TERMS: [&str; 9] = [
+pub const TERMS: [&str; 10] = [
+    "numbered",
     "claim",
     "put_back",
     "elsewhere",

@@ -2,16 +2,18 @@
 
 use super::{CallAction, CallStage, Calls, OwnPlan, QueuedCall, Standing};
 use crate::tool_host::{denied, failed};
-use crate::{CallQuestion, Decision, Error};
+use crate::{CallQuestion, Decision, Error, Mode};
 use aiex_contract::background::WORKER;
 use aiex_contract::{CallPlan, PlannedEffect};
 use aiex_proto::v1::PlanOffer;
+use aiex_tool_calls::needs_approval;
 use aiex_tools::PreparedCall;
 use std::sync::Arc;
 
 /// Plans of one call that were out of date before it is given up.
 const OUTDATED_MAX: u32 = 8;
 const KEEPS_CHANGING: &str = "nothing was changed: the files of this change keep changing while it waits\nhint: stop the program that writes these files, then try again";
+const NOW_PLANNING: &str = "not run: the user has switched to plan mode\nhint: change nothing more, and answer with a plan for the rest";
 const STARTED_ELSEWHERE: &str = "not run again: this call was approved for another machine or state directory and may have run there; its effect is unknown\nhint: look at the state of the project, then call again with a new id";
 
 /// What happens next to a call that does nothing right now.
@@ -22,6 +24,8 @@ enum CallStep {
     Offer(String),
     Ask(Box<CallQuestion>),
     Allow(Box<CallQuestion>),
+    /// Its tool needs no approval, and its guards have nothing to ask.
+    Run,
 }
 
 impl Calls {
@@ -57,6 +61,14 @@ impl Calls {
                 let call_id = call.call_id;
                 self.actions
                     .push(CallAction::Offer(PlanOffer { call_id, plan_json }));
+            }
+            CallStep::Run => {
+                queued.stage = CallStage::Running;
+                self.actions.push(CallAction::Run(
+                    call,
+                    queued.restrictions.clone().unwrap_or_default(),
+                    queued.prepared().cloned(),
+                ));
             }
             CallStep::Allow(question) => {
                 let decision = self.approver.allow_read_only(&question)?;
@@ -114,6 +126,9 @@ impl Calls {
                     prepared = prepared
                         .map(|all| Arc::new(all.reduced_to(partial.of_changes(all.changes()))));
                 }
+                if decision.is_unasked {
+                    prepared = prepared.map(|prepared| Arc::new(prepared.unasked()));
+                }
                 let restrictions = queued.restrictions.clone().unwrap_or_default();
                 self.actions
                     .push(CallAction::Run(call, restrictions, prepared));
@@ -136,8 +151,13 @@ impl Calls {
             changes: Vec::new(),
             is_repeated: queued.outdated > 0,
             open_needs: Vec::new(),
+            cautions: Vec::new(),
+            is_confined: false,
         });
-        if let Some(reason) = self.limits.refusal(&queued.call.name) {
+        let only_reads = queued
+            .prepared()
+            .is_some_and(|prepared| is_read_only(&prepared.effect));
+        if let Some(reason) = self.limits.refusal_of(&queued.call.name, only_reads) {
             let is_to_be_shown = self.limits.dry_run && matches!(queued.plan, OwnPlan::None);
             return if is_to_be_shown {
                 CallStep::Prepare
@@ -172,16 +192,33 @@ impl Calls {
             }
             None => self.history.digest(&queued.call.call_id),
         };
+        let is_harmless = only_reads || !needs_approval(&queued.call.name);
+        if request.is_none() && !needs_approval(&queued.call.name) && prepared.cautions.is_empty() {
+            return CallStep::Run;
+        }
         if let Some(reason) = &self.head.refusal {
             return CallStep::Fail(reason.clone());
+        }
+        let is_undecided = || self.approver.decision(&queued.call.call_id).is_none();
+        if self.approver.mode() == Mode::Plan && !is_harmless && is_undecided() {
+            return CallStep::Fail(NOW_PLANNING.to_owned());
         }
         if recorded.is_some_and(|recorded| recorded != digest) {
             return CallStep::Offer(json.clone());
         }
-        question.plan = Some(prepared.effect.clone());
         question.digest.clone_from(digest);
+        self.step_of_plan(question, prepared)
+    }
+
+    fn step_of_plan(&self, mut question: Box<CallQuestion>, prepared: &PreparedCall) -> CallStep {
+        question.plan = Some(prepared.effect.clone());
         question.changes = prepared.changes();
-        question.open_needs = self.approver.open_needs(&prepared.effect);
+        question.cautions.clone_from(&prepared.cautions);
+        question.is_confined =
+            prepared.is_confined && !self.guarded.contains(&question.call.call_id);
+        question.open_needs = self
+            .approver
+            .open_needs(&prepared.effect, question.is_confined);
         if self.needs_no_question(&question) {
             return CallStep::Allow(question);
         }
@@ -189,13 +226,14 @@ impl Calls {
     }
 
     fn needs_no_question(&self, own: &CallQuestion) -> bool {
-        matches!(
-            own.plan,
-            Some(PlannedEffect::Command {
-                read_only: true,
-                ..
-            })
-        ) && !self.guarded.contains(&own.call.call_id)
+        let is_scratch = !own.changes.is_empty()
+            && own
+                .changes
+                .iter()
+                .all(|change| change.path.starts_with(aiex_tools::SCRATCH));
+        (is_scratch || own.plan.as_ref().is_some_and(is_read_only))
+            && own.cautions.is_empty()
+            && !self.guarded.contains(&own.call.call_id)
     }
 
     /// For an approved call that the ledger here does not know.
@@ -229,6 +267,16 @@ impl Calls {
         };
         recorded.made_by != self.own_name && (is_applied || !prepared.is_repeatable)
     }
+}
+
+const fn is_read_only(effect: &PlannedEffect) -> bool {
+    matches!(
+        effect,
+        PlannedEffect::Command {
+            read_only: true,
+            ..
+        }
+    )
 }
 
 impl QueuedCall {

@@ -129,6 +129,19 @@ impl<F: Frontend> Driver<F> {
         Ok(stop)
     }
 
+    /// A subtask that has just ended refuses it; its parent reads the words in any case.
+    pub(super) async fn steer(&self, text: String) {
+        let change = aiex_contract::SessionChange::Steer {
+            request_id: crate::request_id(),
+            text,
+        };
+        let request = aiex_proto::v1::UpdateSessionRequest {
+            session_id: self.config.session_id.clone(),
+            change_json: serde_json::json!(change).to_string(),
+        };
+        self.client.for_running_turn().update(request).await.ok();
+    }
+
     /// After what was postponed, so that a cancel reaches the session before the model is asked again.
     fn answer_subtask(&mut self, call: ToolCall, outcome: ToolOutcome) {
         self.answered.insert(call.call_id.clone());
@@ -281,6 +294,7 @@ impl<F: Frontend> Frontend for SubtaskFrontend<'_, F> {
                 self.parent.show(Notice::OfSubtask(event, progress))
             }
             Notice::Progress(_)
+            | Notice::Output(_)
             | Notice::Warning(_)
             | Notice::Remark(_)
             | Notice::Decided { .. }
@@ -322,10 +336,16 @@ impl<F: Frontend> Frontend for SubtaskFrontend<'_, F> {
                 Ok(StreamItem::Event(event)) if event.r#type == "turn_finished" => {
                     Some(PersonInput::Cancel)
                 }
+                Ok(StreamItem::Event(event))
+                    if event.r#type == "turn_steered"
+                        && let Some(Event::TurnSteered { text, .. }) = event_of(event) =>
+                {
+                    Some(PersonInput::Steer(text))
+                }
                 Err(error) if error.retryable => Some(PersonInput::Detach),
                 _ => None,
             };
-            self.is_watching = input.is_none() && item.is_ok();
+            self.is_watching = matches!(input, None | Some(PersonInput::Steer(_))) && item.is_ok();
             self.postponed.push_back(DriverEvent::Item(item));
             if let Some(input) = input {
                 return input;

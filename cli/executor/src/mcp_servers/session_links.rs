@@ -8,13 +8,13 @@ use aiex_mcp::Error;
 use aiex_tools::Executor;
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// How long after its very first start a turn waits for a server's tools.
 const PATIENCE_MS: i64 = 5_000;
-/// The same for one that has failed before.
+/// The same for one that has failed before: time for an application on this machine to answer, and none that anybody notices.
 const GLANCE_MS: i64 = 200;
 const TRIED_FILE: &str = "mcp-tried.json";
 
@@ -26,27 +26,29 @@ pub struct ServerLinks(Arc<Mutex<KeptLinks>>);
 struct KeptLinks {
     links: HashMap<(PathBuf, McpTransport), ServerLink>,
     adding: Vec<Addition>,
-    /// Each is tried once in a session.
-    tried: std::collections::HashSet<(String, McpTransport)>,
+    /// Each is told once in a session.
+    warnings: std::collections::HashSet<String>,
 }
 
 struct Addition {
-    /// Taken when the person is told that it is late.
-    name: Option<String>,
+    name: String,
     awaited_until_unix_ms: i64,
     /// Closes without a message when it was added.
     failure: Receiver<String>,
 }
 
 impl ServerLinks {
-    /// Pins a server on a thread that ends when it has answered, or its time is up.
+    /// Pins a server on a thread that ends when it has answered, or its time is up. Each turn tries again.
     pub fn add_in_background(
         &self,
         place: &ExecutorLocation,
         name: String,
         transport: McpTransport,
     ) {
-        if !self.kept().tried.insert((name.clone(), transport.clone())) {
+        let is_starting = |addition: &Addition| {
+            addition.name == name && addition.failure.try_recv() == Err(TryRecvError::Empty)
+        };
+        if self.kept().adding.iter().any(is_starting) {
             return;
         }
         let is_new = place.state.update(
@@ -66,7 +68,7 @@ impl ServerLinks {
             },
         );
         self.kept().adding.push(Addition {
-            name: Some(name.clone()),
+            name: name.clone(),
             awaited_until_unix_ms,
             failure,
         });
@@ -90,10 +92,18 @@ impl ServerLinks {
             let left = u64::try_from(it.awaited_until_unix_ms - now_unix_ms()).unwrap_or(0);
             let heard = it.failure.recv_timeout(Duration::from_millis(left));
             let is_starting = heard == Err(RecvTimeoutError::Timeout);
-            warnings.extend(heard.ok().or_else(|| it.name.take_if(|_| is_starting).map(|name| format!("the MCP server {name} has not answered yet; turns run without it until it does"))));
+            let late = is_starting.then(|| {
+                format!(
+                    "the MCP server {} has not answered yet; turns run without it until it does",
+                    it.name
+                )
+            });
+            warnings.extend(heard.ok().or(late));
             is_starting
         });
-        self.kept().adding.extend(adding);
+        let mut kept = self.kept();
+        kept.adding.extend(adding);
+        warnings.retain(|warning| kept.warnings.insert(warning.clone()));
         warnings
     }
 

@@ -46,6 +46,7 @@ pub struct ExecutorLocation {
     pub links: crate::mcp_servers::ServerLinks,
     pub attendance: aiex_tools::Attendance,
     pub deny_list: aiex_policy::DenyList,
+    pub ask_list: aiex_policy::DenyList,
     pub guarded_settings: Vec<String>,
     pub hooks: Vec<aiex_tools::Hook>,
     /// See [`Policy::proposed_checks`].
@@ -83,6 +84,7 @@ impl ExecutorLocation {
             links: Default::default(),
             attendance: aiex_tools::Attendance::Nobody,
             deny_list: Default::default(),
+            ask_list: Default::default(),
             guarded_settings: Vec::new(),
             hooks: Vec::new(),
             proposed_checks: Vec::new(),
@@ -166,6 +168,7 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
             }),
             attendance: place.attendance,
             deny_list: place.deny_list,
+            ask_list: place.ask_list,
             guarded_settings: place.guarded_settings,
             hooks: place.hooks,
             keep_failed: place.keep_failed,
@@ -197,10 +200,7 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
         }
     });
     opened.map_err(|error| {
-        Error::refused(
-            ErrorCode::Internal,
-            format!("cannot start the tools: {error}"),
-            error.hint(),
-        )
+        let message = format!("cannot start the tools: {error}");
+        Error::refused(ErrorCode::Internal, message, error.hint())
     })
 }

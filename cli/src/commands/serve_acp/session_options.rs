@@ -11,9 +11,10 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-const MODES: [(&str, &str); 5] = [
+const MODES: [(&str, &str); 6] = [
     ("ask", "Ask before changes"),
     ("accept_edits", "Accept edits, ask before commands"),
+    ("auto", "Auto: ask only beyond the sandbox"),
     ("plan", "Plan first"),
     ("yes", "Change without asking"),
     ("dry_run", "Change nothing"),
@@ -98,6 +99,7 @@ impl EditorSession {
         WayOfWork {
             plan: self.mode == "plan",
             accept_edits: self.mode == "accept_edits",
+            auto: self.mode == "auto",
             effort: None,
         }
     }

@@ -20,6 +20,7 @@ fn converse(input: &[u8]) -> Vec<Value> {
         ..Environment::default()
     };
     let invocation = Invocation {
+        mode: None,
         named: std::sync::OnceLock::new(),
         dispatch: crate::commands::run,
         background: aiex_tools::BackgroundCommands::default(),

@@ -155,7 +155,9 @@ impl CheckpointedCall<'_> {
         begun
             .iter()
             .for_each(|begun| self.note(begun, Some(TakeBackScope::AlsoUnknown)));
-        let outcome = run();
+        let outcome = self
+            .refusal_without(begun.as_ref().err())
+            .unwrap_or_else(run);
         let writers = self.tools.take_writers();
         let kept = begun.and_then(|begun| {
             let evidence = Evidence {
@@ -189,7 +191,9 @@ impl CheckpointedCall<'_> {
         begun
             .iter()
             .for_each(|begun| self.note(&begun.checkpoint, Some(TakeBackScope::AlsoUnknown)));
-        let mut outcome = run();
+        let mut outcome = self
+            .refusal_without(begun.as_ref().err())
+            .unwrap_or_else(run);
         let writers = self.tools.take_writers();
         let git = watch.map_or(Ok(None), |watch| {
             watch.finish(self.call.arguments.contains("stash"))
@@ -218,6 +222,19 @@ impl CheckpointedCall<'_> {
                 .map(|()| true)
         });
         (outcome, kept)
+    }
+
+    /// What nobody was asked about runs only with a checkpoint.
+    fn refusal_without(&self, failure: Option<&Error>) -> Option<ToolOutcome> {
+        let error =
+            failure.filter(|_| self.prepared.is_some_and(|prepared| prepared.is_unasked))?;
+        let said = format!(
+            "not run in auto mode, as no checkpoint could be made: {error}; the user can choose another mode"
+        );
+        Some(super::OutcomeBuilder::error(
+            &crate::Error::Blocked { said },
+            Default::default(),
+        ))
     }
 
     /// For any other command, `.git` is read-only.

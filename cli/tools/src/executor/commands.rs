@@ -6,6 +6,7 @@ mod build_tools;
 mod builds;
 mod changed_files;
 mod checkup;
+mod command_history;
 mod commit;
 mod downloads;
 mod evaluation;
@@ -17,6 +18,7 @@ mod git_changes;
 mod git_watch;
 mod git_write;
 mod guest_work;
+mod hook_inputs;
 mod hooks;
 mod ignore_rules;
 mod inner_repositories;
@@ -27,6 +29,7 @@ mod mix_in_scripts;
 mod needs;
 mod online;
 mod outside;
+mod outside_notes;
 mod project_copy;
 mod read_git;
 mod read_only;
@@ -36,6 +39,7 @@ mod server;
 mod situation;
 mod tests_run;
 mod trial_vm;
+mod unasked_commands;
 mod verification;
 mod warm_up;
 mod worker_databases;
@@ -48,25 +52,27 @@ use std::time::Duration;
 use aiex_contract::{ExtraAccess, Need, Writers};
 use aiex_tool_calls::RunCommand;
 
-use super::{Executor, outcome_builder::OutcomeBuilder};
+use super::{Executor, agent_settings::AbsentSettings, outcome_builder::OutcomeBuilder};
 use crate::{
     ToolOutcome, ToolStatus, Verdict,
     access_log::AccessLog,
     error::{Error, Result},
     ledger::{CallKey, Intent},
     lock::Lock,
-    mixfile,
     path::WorkspacePath,
     sandbox::{Access, Finished, Job, Mount, Tier, WriteWatch},
 };
 use aiex_graph::mix_file::read_mix_file;
 use aiex_verification::obstacles::{self, HostMachine as _};
+use aiex_verification::output_sanitizing::clip;
 use changed_files::{Effects, Sources};
 pub use checkup::CheckupLine;
+use command_history::CommandHistory;
 pub(crate) use evaluation::EvaluationVm;
 use exchange::Exchange;
 pub use guest_work::GuestWork;
-pub use hooks::{Hook, HookEvent, HookReport};
+pub use hook_inputs::shell_line;
+pub use hooks::{Hook, HookAnswer, HookEvent, HookReport};
 pub(crate) use mix::ProjectVm;
 pub(super) use project_copy::Copy;
 pub use read_git::ProjectGit;
@@ -76,11 +82,10 @@ pub(super) use trial_vm::TrialVm;
 pub use verification::Requested;
 pub(super) use verification::{MixFormatter, TurnMemory};
 
-const NO_HISTORY: &str =
-    "the policy hides files, or a deny list does, so commands cannot see .git; use read_git";
-const BELOW_TOP: &str = "the project is below the repository's root, which a sandboxed command cannot see; use read_git";
 /// Time a command gets unless the call says otherwise.
 const COMMAND_DEFAULT: Duration = Duration::from_secs(120);
+/// Of a command's output, about 8,000 tokens.
+const OUTPUT_SHOWN_MAX: usize = 32 << 10;
 /// Most words in `argv`, and bytes in them together.
 const ARGV_WORDS_MAX: usize = 200;
 const ARGV_BYTES_MAX: usize = 64 << 10;
@@ -123,6 +128,8 @@ impl Executor {
             return Err(Error::Outdated);
         }
         self.memory().forget_runs();
+        self.session_record()
+            .inspect(|record| record.note_command());
         let repeatable = is_repeatable(wanted);
         self.ledger.intend(key, &Intent::Command { repeatable })?;
         if wanted.background {
@@ -148,12 +155,10 @@ impl Executor {
         let replaced = replaced_dependencies::ReplacedDependencies { tools: self };
         let kept = downloads::fetches_dependencies(&wanted.parts())
             .then(|| replaced.keep(projects.iter()));
-        let finished = match &access.needs {
-            needs if needs.contains(&Need::Outside) => self.run_outside(wanted, &line),
-            needs if needs.contains(&Need::Git) => {
-                self.git().run_writing_git(wanted, watch.as_ref())
-            }
-            _ => self.run_sandboxed(wanted, watch.as_ref(), &mut trail),
+        let finished = if access.is_outside() {
+            self.run_outside(wanted, &line)
+        } else {
+            self.run_sandboxed(wanted, watch.as_ref(), &mut trail)
         };
         self.mark_changed_dependencies();
         kept.into_iter().for_each(|kept| replaced.settle(kept));
@@ -191,7 +196,7 @@ impl Executor {
                 if !finished.succeeded() && !access.is_outside() {
                     access.notes.iter().for_each(|it| finished.remark(it));
                 }
-                let text = finished.combined();
+                let text = self.fitted_output(&finished);
                 trail.allowed_with("execute", line, self.tier_note(), text.len() as u64);
                 trail.extend(&finished.accesses);
                 effects.record(&mut trail);
@@ -209,6 +214,31 @@ impl Executor {
                 trail.refused("execute", line, &error);
                 OutcomeBuilder::error(&error, trail)
             }
+        }
+    }
+
+    /// One that is too long for an answer is also put into a file.
+    fn fitted_output(&self, finished: &Finished) -> String {
+        let text = finished.combined();
+        if text.len() <= OUTPUT_SHOWN_MAX {
+            return text;
+        }
+        let name = format!(
+            "{}output-{:.8}.txt",
+            crate::SCRATCH,
+            crate::digest::content_hash(&text)
+        );
+        let kept = self.workspace.place(&name).and_then(|place| {
+            place
+                .root
+                .write_text(&place.path, &text, None, ".aiex-output.tmp")
+        });
+        match kept {
+            Ok(()) => format!(
+                "{}\n[the middle is cut; read or search it in {name}]\n",
+                clip(text, OUTPUT_SHOWN_MAX).trim_end()
+            ),
+            Err(_) => text,
         }
     }
 
@@ -230,7 +260,13 @@ impl Executor {
         let before = (self.config.policy.worker.is_none() && !self.has_network())
             .then(|| self.inner_repositories())
             .flatten();
-        let mut finished = self.run_checked(wanted, watch, trail)?;
+        let root = &self.config.project_root;
+        let absent = AbsentSettings::of(root);
+        let finished = self.run_checked(wanted, watch, trail);
+        let put_aside = absent.put_aside(root);
+        let mut finished = finished?;
+        put_aside.iter().for_each(|remark| finished.remark(remark));
+        finished.broke_rules |= !put_aside.is_empty();
         if let Some(before) = before {
             self.disable_planted(
                 &before,
@@ -278,8 +314,9 @@ impl Executor {
                 .command_limit(wanted.timeout_ms, COMMAND_DEFAULT),
         };
         let mut job = self.project_job(&start)?;
-        let no_history = self.settle_history(&mut job, &parts, &mixfile);
+        job.is_command = true;
         job.services.extend(self.background.ports());
+        let withheld = self.withhold_services(wanted, &mut job);
         self.lend_scratch(&mut job);
         self.lend_needs(&mut job);
         job.write_watch = watch.map(WriteWatch::socket);
@@ -295,13 +332,14 @@ impl Executor {
             )?;
         }
         job.env.extend(wanted.harmless_variables());
-        let mut finished = match self.hosts().is_empty() {
-            true => self.run_job(&wanted.argv.join(" "), &job),
-            false => self.run_online(&wanted.argv, job, trail),
-        }?;
-        if let Some(why) = no_history {
-            finished.remark(why);
-        }
+        let history = CommandHistory::lend(self, wanted, &mut job)?;
+        let finished = if self.hosts().is_empty() {
+            self.run_job(&wanted.argv.join(" "), &job)
+        } else {
+            self.run_online(&wanted.argv, job, trail)
+        };
+        let mut finished = history.finish(finished)?;
+        unasked_commands::remark_on_services(&withheld, &mut finished);
         self.remark_on_programs(&parts, &mut finished);
         let blocked = ((is_task || starts_mix) && !finished.succeeded())
             .then(|| obstacles::explain(&exchange.needs(), &finished.combined(), self));
@@ -321,40 +359,6 @@ impl Executor {
             .into_iter()
             .filter_map(|it| self.replaced_program(it))
             .for_each(|it| finished.remark(&it));
-    }
-
-    /// Hides Git's directories, which hold closed files too, or lends those of a worktree or a submodule. Says why, if the
-    /// command runs Git and does not get them.
-    fn settle_history(
-        &self,
-        job: &mut Job,
-        parts: &[Vec<String>],
-        mixfile: &str,
-    ) -> Option<&'static str> {
-        let runs_git = parts.iter().any(|words| words[0] == "git");
-        let hides = (self.rules.hides_history
-            || self.sandbox().tier() == Tier::Bubblewrap && self.has_denied_file(false))
-            && (runs_git || !mixfile::runs_git(mixfile));
-        let (root, directories) = (&self.config.project_root, self.git_directories());
-        let own = root.join(".git");
-        let is_below_top = directories.first().is_some_and(|it| *it != own)
-            && matches!(
-                self.sandbox().tier(),
-                Tier::Bubblewrap | Tier::Landlock | Tier::Seatbelt
-            );
-        if hides {
-            job.mounts
-                .retain(|it| it.to == own || !directories.contains(&it.to));
-            job.mounts
-                .extend(own.is_dir().then(|| Mount::same(own, Access::Hidden)));
-        } else if runs_git && directories.first() == Some(&own) {
-            let outside = directories.into_iter().filter(|it| !it.starts_with(root));
-            job.mounts
-                .splice(..0, outside.map(|it| Mount::same(it, Access::Read)));
-        }
-        let why = hides.then_some(NO_HISTORY);
-        why.or(is_below_top.then_some(BELOW_TOP))
-            .filter(|_| runs_git)
     }
 
     /// Says why a command may not start.
@@ -409,7 +413,7 @@ impl Executor {
     }
 
     /// Empty without one.
-    fn top_mixfile(&self) -> String {
+    pub(super) fn top_mixfile(&self) -> String {
         let file = self
             .workspace
             .project()

@@ -35,7 +35,9 @@ impl Executor {
         }
 
         self.note_ignore_rules(&changes);
-        let verdict = (!terms.unverified).then(|| self.verify_edit(&changes, terms, &mut trail));
+        let is_scratch = matches!(intent, Intent::Write { files, .. } if files.iter().all(|file| file.path.starts_with(crate::SCRATCH)));
+        let verdict = (!terms.unverified && !is_scratch)
+            .then(|| self.verify_edit(&changes, terms, &mut trail));
         let reason = match &verdict {
             _ if self.cancellation.is_wanted() => Some("it was cancelled".to_owned()),
             Some(verdict) => failure(verdict).or_else(|| {
@@ -107,6 +109,7 @@ impl Executor {
             });
         }
         changes.iter().for_each(|it| self.note_change(it));
+        changes.retain(|change| !change.path.starts_with(crate::SCRATCH));
         (output, changes)
     }
 

@@ -10,6 +10,17 @@ impl OutcomeBuilder {
         Self::with(ToolStatus::Ok, output, trail, Vec::new(), None)
     }
 
+    /// An image and a report in JSON take none.
+    pub(super) fn add_remarks(outcome: &mut ToolOutcome, remarks: &[String]) {
+        if aiex_contract::text_and_image(&outcome.output).is_none()
+            && !outcome.output.starts_with('{')
+        {
+            outcome
+                .output
+                .extend(remarks.iter().map(|remark| format!("\n[{remark}]")));
+        }
+    }
+
     pub(super) fn error(error: &Error, trail: AccessLog) -> ToolOutcome {
         let output = format!("{error}\nhint: {}", error.hint());
         Self::with(error.status(), output, trail, Vec::new(), None)

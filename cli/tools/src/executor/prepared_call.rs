@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use aiex_contract::{ExtraAccess, Need, PlannedChange, PlannedEffect, Restrictions};
-use aiex_tool_calls::{Tool, content_hash, edit::unified_diff};
+use aiex_tool_calls::{Effect, Tool, content_hash, edit::unified_diff};
 
 use super::{
     Executor,
@@ -27,6 +27,13 @@ pub struct PreparedCall {
     pub effect: PlannedEffect,
     /// Running it a second time does no harm.
     pub is_repeatable: bool,
+    /// Why it takes a yes of its own, which no mode, rule or `--yes` gives.
+    pub cautions: Vec<String>,
+    /// The sandbox confines it, and a checkpoint or Git can take it back.
+    pub is_confined: bool,
+    /// See [`Self::unasked`].
+    pub(super) is_unasked: bool,
+    pub(super) for_model: Vec<String>,
     files: Vec<PlannedFile>,
     refactoring: Option<RefactoringNotes>,
     not_applied: String,
@@ -53,6 +60,15 @@ impl PreparedCall {
             effect,
             is_repeatable: false,
             ..Self::of_files(Vec::new(), AccessLog::default())
+        }
+    }
+
+    /// The same for running without anybody's yes: a command sees no private file, and reaches no development database.
+    #[must_use]
+    pub fn unasked(&self) -> Self {
+        Self {
+            is_unasked: true,
+            ..self.clone()
         }
     }
 
@@ -89,6 +105,10 @@ impl PreparedCall {
             effect: planned_changes(texts),
             // the files tell whether it was done
             is_repeatable: true,
+            cautions: Vec::new(),
+            is_confined: false,
+            is_unasked: false,
+            for_model: Vec::new(),
             files,
             refactoring: None,
             not_applied: String::new(),
@@ -134,11 +154,28 @@ impl Executor {
         let allowed = executor
             .check_private(call)
             .inspect_err(|error| trail.refused("execute", &call.name, error));
-        let prepared = allowed.and_then(|()| executor.guarded_for(call).prepared(call, &mut trail));
-        let prepared = prepared.and_then(|it| {
+        let prepared = allowed.and_then(|()| {
             executor
-                .hooks_before(call, &it.changes(), &mut trail)
-                .map(|()| it)
+                .guarded_for(call)
+                .prepared_past_ask_list(call, &mut trail)
+        });
+        let prepared = prepared.and_then(|prepared| {
+            let notes = executor.pass_guards(
+                call,
+                &prepared.changes(),
+                Some(&prepared.effect),
+                &mut trail,
+            )?;
+            Ok(PreparedCall {
+                cautions: if notes.cautions.is_empty() {
+                    prepared.cautions.clone()
+                } else {
+                    notes.cautions
+                },
+                for_model: notes.for_model,
+                is_confined: executor.confines(call, &prepared.effect),
+                ..prepared
+            })
         });
         prepared.map_err(|error| Box::new(OutcomeBuilder::error(&error, trail)))
     }
@@ -189,6 +226,30 @@ impl Executor {
             refactoring: prepared.refactoring.clone(),
             not_applied: prepared.not_applied.clone(),
         })
+    }
+
+    /// Only working a change out shows which files it reads, and its failure may quote them.
+    fn prepared_past_ask_list(
+        &self,
+        call: &ToolCall,
+        trail: &mut AccessLog,
+    ) -> Result<PreparedCall> {
+        let asked = &self.config.policy.ask_list.unreadable;
+        if asked.is_empty() || aiex_tool_calls::effect_of(&call.name) != Some(Effect::Write) {
+            return self.prepared(call, trail);
+        }
+        let without = self
+            .with_rules(asked.iter().cloned(), &[])
+            .prepared(call, &mut AccessLog::default());
+        let prepared = self.prepared(call, trail);
+        match (without, prepared) {
+            (Ok(_), prepared) => prepared,
+            (Err(refusal), Ok(prepared)) => Ok(PreparedCall {
+                cautions: vec![refusal.to_string()],
+                ..prepared
+            }),
+            (Err(refusal), Err(_)) => Err(refusal),
+        }
     }
 
     fn prepared(&self, call: &ToolCall, trail: &mut AccessLog) -> Result<PreparedCall> {
@@ -261,6 +322,19 @@ impl Executor {
             is_repeatable,
             ..PreparedCall::of_files(Vec::new(), AccessLog::default())
         })
+    }
+
+    fn confines(&self, call: &ToolCall, effect: &PlannedEffect) -> bool {
+        self.checkpoints.is_some()
+            && effect.access().is_none_or(|access| !access.is_outside())
+            && match effect {
+                PlannedEffect::Change { .. } => true,
+                PlannedEffect::Command { access, .. } => {
+                    matches!(Tool::of(call), Ok(Tool::RunCommand(command)) if self.confines_command(&command, access))
+                }
+                PlannedEffect::Commit(_) => self.check_policy_on(&Need::Git).is_ok(),
+                PlannedEffect::Call { .. } => false,
+            }
     }
 
     /// Says why no command can start here.

@@ -2,9 +2,7 @@
 //!
 //! The project's own code still reads them when it is verified or started by Mix, as many applications load `.env`.
 
-use std::sync::Arc;
-
-use aiex_contract::{PathRule, wildcard_matches};
+use aiex_contract::wildcard_matches;
 use aiex_project_files::Directory;
 use aiex_tool_calls::{Access, Tool};
 use aiex_verification::obstacles::{GrantStanding, HostMachine};
@@ -13,9 +11,8 @@ use super::Executor;
 use crate::{
     Attendance, Grant, ToolCall,
     error::{Error, Result},
-    file_rules::FileRules,
     path::WorkspacePath,
-    sandbox::{Finished, Tier},
+    sandbox::Tier,
     walk::{WalkFilter, walk},
 };
 
@@ -31,64 +28,7 @@ pub fn may_hold_secrets(name: &str) -> bool {
             .any(|it| wildcard_matches(it, &name))
 }
 
-/// Mix tasks, perhaps piped into `tail -20`.
-fn is_only_mix(command: &aiex_tool_calls::RunCommand) -> bool {
-    let commands = aiex_tool_calls::plain_commands(&command.argv)
-        .unwrap_or_else(|| vec![command.argv.clone()]);
-    let is_option = |word: &String| word.starts_with('-') || word.parse::<u32>().is_ok();
-    commands.iter().all(|words| {
-        words[0] == "mix"
-            || ["head", "tail"].contains(&&*words[0]) && words[1..].iter().all(is_option)
-    })
-}
-
 impl Executor {
-    /// The executor for one call: the model's own code, which nobody is asked about, sees no private file.
-    pub(super) fn guarded_for(&self, call: &ToolCall) -> Self {
-        match Tool::of(call) {
-            Ok(Tool::RunCommand(it)) if self.runs_read_only(&it) => {
-                self.with_deny_list(self.secret_files())
-            }
-            Ok(Tool::RunTests(it)) if !it.content.is_empty() && self.memory().is_free_request => {
-                self.with_deny_list(self.secret_files())
-            }
-            Ok(Tool::Evaluate(_)) => self.with_deny_list(self.secret_files()),
-            Ok(Tool::RunCommand(it)) if is_only_mix(&it) => self.clone(),
-            Ok(Tool::RunCommand(_) | Tool::Commit(_)) => self.with_deny_list(Vec::new()),
-            Ok(Tool::SearchText(_)) => self.with_deny_list(self.secrets_below(call)),
-            Ok(tool) if tool.effect() == aiex_tool_calls::Effect::Read => {
-                self.with_deny_list(Vec::new())
-            }
-            _ => self.clone(),
-        }
-    }
-
-    pub(super) fn with_deny_list(&self, secrets: Vec<String>) -> Self {
-        let (list, mut rules) = (&self.config.policy.deny_list, FileRules::clone(&self.rules));
-        let explanation =
-            "not granted: the name suggests secrets; read_file asks the user".to_owned();
-        let secrets = (!secrets.is_empty()).then(|| PathRule {
-            paths: secrets,
-            except: Vec::new(),
-            explanation,
-        });
-        rules
-            .restrictions
-            .unreadable
-            .extend(list.unreadable.iter().cloned().chain(secrets));
-        rules
-            .restrictions
-            .unwritable
-            .extend(list.unwritable.clone());
-
-        let rules = Arc::new(rules);
-        Self {
-            workspace: self.workspace.under(&rules),
-            rules,
-            ..self.clone()
-        }
-    }
-
     /// True when a call may have to wait for the person.
     #[must_use]
     pub fn may_ask(&self, call: &ToolCall) -> bool {
@@ -130,30 +70,89 @@ impl Executor {
         Ok(())
     }
 
+    /// Of the deny list, or of `permissions.ask`.
     pub(super) fn has_denied_file(&self, with_ignored: bool) -> bool {
-        let rules = &self.config.policy.deny_list.unreadable;
+        let policy = &self.config.policy;
+        let rules = [
+            &policy.deny_list.unreadable[..],
+            &policy.ask_list.unreadable,
+        ]
+        .concat();
         !rules.is_empty()
             && self.files(with_ignored).is_none_or(|all| {
                 all.iter()
-                    .any(|path| rules.iter().any(|it| it.covers(path.as_str())))
+                    .any(|path| rules.iter().any(|rule| rule.covers(path.as_str())))
             })
     }
 
     /// Only bubblewrap masks files. Elsewhere a command beside private files needs a yes.
     pub(super) fn can_hide_private_files(&self) -> bool {
         self.sandbox().tier() == Tier::Bubblewrap
-            || !self.has_denied_file(true) && self.secret_files().is_empty()
+            || !self.has_denied_file(true)
+                && self.secret_files().is_empty()
+                && !self.has_private_history()
     }
 
-    pub(super) fn remark_on_private_files(&self, line: &str, finished: &mut Finished) {
-        for word in line.split([' ', '"', '\'']).filter(|it| !it.is_empty()) {
-            if let Err(error) = self
-                .rules
-                .check_read(&self.config.project_root.join(word.trim_start_matches("./")))
-            {
-                finished.remark(&format!("it looks empty or missing here; {error}"));
-            }
+    /// Says what looked empty or missing to a job that names it or has failed.
+    pub(super) fn remarks_on_hidden(&self, line: &str, has_failed: bool) -> Vec<String> {
+        let closed = |path: &str| {
+            self.rules
+                .check_read(&self.config.project_root.join(path))
+                .err()
+        };
+        let words = line.split([' ', '"', '\'']).filter(|word| !word.is_empty());
+        let named = words.filter_map(|word| closed(word.trim_start_matches("./")));
+        let mut remarks =
+            Vec::from_iter(named.map(|error| format!("it looks empty or missing here; {error}")));
+        if !has_failed || !remarks.is_empty() || self.sandbox().tier() != Tier::Bubblewrap {
+            return remarks;
         }
+        let files = (!self.rules.restrictions.unreadable.is_empty()).then(|| self.files(true));
+        let files = files.flatten().unwrap_or_default();
+        let mut hidden = Vec::from_iter(
+            files
+                .iter()
+                .map(WorkspacePath::as_str)
+                .filter(|path| closed(path).is_some()),
+        );
+        hidden.splice(..0, self.hides_history().then_some(".git"));
+        if !hidden.is_empty() {
+            remarks.push(format!(
+                "private files look empty here, which may be why it failed: {}",
+                aiex_checkpoints::named(&hidden)
+            ));
+        }
+        remarks
+    }
+
+    /// The hidden files that the project's configuration names, and that the person could grant.
+    pub(super) fn secrets_of_configuration(&self, project: &WorkspacePath) -> Vec<Grant> {
+        let texts = [
+            "mix.exs",
+            "config/config.exs",
+            "config/test.exs",
+            "config/runtime.exs",
+            "test/test_helper.exs",
+        ]
+        .map(|name| self.text_or_empty(project.child(name).as_str()));
+        let without_secrets = self.under(&Default::default());
+        let is_loaded = |path: &String| {
+            let name = path.rsplit('/').next().unwrap_or(path);
+            texts.iter().any(|text| text.contains(name))
+                && without_secrets
+                    .with_deny_list(Vec::new())
+                    .rules
+                    .check_read(&self.config.project_root.join(path))
+                    .is_ok()
+        };
+        let grants = self
+            .secret_files()
+            .into_iter()
+            .filter(is_loaded)
+            .map(Grant::File);
+        grants
+            .filter(|grant| self.standing(grant) == GrantStanding::Open)
+            .collect()
     }
 
     /// An edit that does not apply quotes its file; under `--yes` it has been agreed to.
@@ -191,7 +190,7 @@ impl Executor {
     }
 
     /// A search that starts in an ignored directory enters it.
-    fn secrets_below(&self, call: &ToolCall) -> Vec<String> {
+    pub(super) fn secrets_below(&self, call: &ToolCall) -> Vec<String> {
         let Ok(Tool::SearchText(aiex_tool_calls::SearchText {
             path: Some(start), ..
         })) = Tool::of(call)
@@ -212,7 +211,7 @@ impl Executor {
     }
 
     /// Where not all files can be listed, every name that suggests secrets counts.
-    fn secret_files(&self) -> Vec<String> {
+    pub(super) fn secret_files(&self) -> Vec<String> {
         match self.files(true) {
             Some(all) => all
                 .iter()

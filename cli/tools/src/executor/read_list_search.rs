@@ -140,16 +140,19 @@ impl Executor {
                     .is_none_or(|pattern| glob_matches(pattern, path))
             })
             .collect();
-        let mut lines: Vec<String> = matching
-            .iter()
-            .take(limit)
-            .map(ToString::to_string)
-            .collect();
-        if matching.len() > limit {
-            lines.push(format!(
-                "[{} more; raise `limit` or narrow `glob`]",
-                matching.len() - limit
-            ));
+        let paths = Vec::from_iter(matching.iter().map(|path| path.as_str()));
+        let mut lines = aiex_tool_calls::folder_listing(&paths, limit);
+        if paths.len() > limit {
+            let more = lines.len().saturating_sub(limit);
+            lines.truncate(limit);
+            lines.push(if more > 0 {
+                format!("[{more} more; raise `limit` or narrow `glob`]")
+            } else {
+                format!(
+                    "[{} files; give a folder as `path` to list it, or raise `limit`]",
+                    paths.len()
+                )
+            });
         }
         if found.truncated {
             lines.push("[the tree is too large to list whole; give a `path`]".into());
@@ -233,7 +236,7 @@ fn show_lines(
 ) -> Result<(String, std::ops::Range<usize>)> {
     let start = wanted.start_line.unwrap_or(1).max(1);
     let end = wanted.end_line.unwrap_or(usize::MAX);
-    let lines = ShownLines::read(file, start, end)
+    let lines = ShownLines::read(file, start, end, wanted.numbered)
         .map_err(|error| Error::io(format!("reading {shown}"), error))?;
     let (all, text) = (lines.lines_of_file, &lines.text);
     let (end, last) = (end.min(all), start - 1 + lines.count);
@@ -256,7 +259,12 @@ fn show_lines(
 
 impl ShownLines {
     /// Keeps what fits of the lines `start..=end`, and counts all.
-    fn read(mut file: impl BufRead, start: usize, end: usize) -> io::Result<Self> {
+    fn read(
+        mut file: impl BufRead,
+        start: usize,
+        end: usize,
+        is_numbered: bool,
+    ) -> io::Result<Self> {
         const ROOM_BYTES: usize = OUTPUT_BYTES_MAX - HEADER_BYTES;
         let (mut lines, mut is_full) = (Self::default(), false);
         while !file.fill_buf()?.is_empty() {
@@ -274,8 +282,14 @@ impl ShownLines {
                 size += file.skip_until(b'\n')?;
             }
             let line = String::from_utf8_lossy(&line);
-            is_full = lines.text.len() + size > ROOM_BYTES;
+            let number = if is_numbered {
+                format!("{}\t", lines.lines_of_file)
+            } else {
+                String::new()
+            };
+            is_full = lines.text.len() + number.len() + size > ROOM_BYTES;
             if !is_full || lines.count == 0 {
+                lines.text.push_str(&number);
                 // of one line longer than the whole answer, the beginning is still worth something
                 lines
                     .text

@@ -52,6 +52,9 @@ impl Executor {
     }
 
     fn with_masks(&self, mut job: Job, masks: Option<&Masks>) -> Result<Job> {
+        if !job.sees_history && self.hides_history() {
+            self.take_history_from(&mut job);
+        }
         if let Some(masks) = masks {
             job.mounts = masks.over(&job.mounts, &self.empty_file()?);
         }
@@ -156,7 +159,8 @@ impl Executor {
             project: self.config.project_root.clone(),
             restrictions: restrictions.clone(),
             are_binding: !restrictions.unreadable.is_empty() || !restrictions.unwritable.is_empty(),
-            hides_history: !restrictions.unreadable.is_empty(),
+            closes_history: !restrictions.unreadable.is_empty(),
+            guards_history: false,
         });
         Self {
             workspace: self.workspace.under(&rules),

@@ -24,6 +24,7 @@ const PASSED_TREES_MAX: usize = 100;
 const CHANGED_IGNORE_RULES: &str = "ignore-rules";
 /// Has the changes that an `aiex` before 0.5.0 made, which are no steps here.
 const FILES: &str = "files";
+const RAN_COMMAND: &str = "ran-command";
 const BACKGROUND_MARK: &str = "background";
 const SCRATCH: &str = "scratch";
 
@@ -58,7 +59,9 @@ impl Executor {
             }
             _ => record.note_gap(),
         }
+        self.workspace.set_scratch(&record.scratch())?;
         let mut memory = self.memory();
+        session_id.clone_into(&mut memory.session_id);
         (memory.session, memory.is_free_request) = (Some(record), task.ask_options().is_some());
         memory.named_tests.clear();
         drop(memory);
@@ -188,6 +191,15 @@ impl SessionRecord {
     /// Also by Git: a secret file may be ignored on one branch only.
     pub(super) fn has_changed_ignore_rules(&self) -> bool {
         self.0.join(CHANGED_IGNORE_RULES).exists() || self.has_older_changes()
+    }
+
+    /// One that may write.
+    pub(super) fn has_run_command(&self) -> bool {
+        self.0.join(RAN_COMMAND).exists()
+    }
+
+    pub(super) fn note_command(&self) {
+        self.write(&self.0.join(RAN_COMMAND), &());
     }
 
     pub(super) fn background_mark(&self) -> Option<BackgroundMark> {

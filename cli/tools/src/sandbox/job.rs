@@ -56,6 +56,10 @@ pub(crate) struct Job {
     pub(crate) published: Option<(std::os::fd::RawFd, u16)>,
     /// Sees the whole machine read-only and can open no socket: for asking a version manager.
     pub(crate) sees_machine: bool,
+    /// It is our own use of Git, or one that shows no file's content: it sees `.git` also where that holds private files.
+    pub(crate) sees_history: bool,
+    /// Somebody reads what it prints: both outputs are `stdout`, in their order, and a cancel keeps them.
+    pub(crate) is_command: bool,
     /// In order: a later mount covers an earlier one.
     pub(crate) mounts: Vec<Mount>,
     pub(crate) time_limit: Duration,

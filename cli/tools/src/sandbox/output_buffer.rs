@@ -33,9 +33,10 @@ impl OutputBuffer {
         self.dropped += over as u64;
     }
 
-    /// The end of the last line that says something.
-    pub(super) fn last_line(&self) -> Option<String> {
-        const BYTES_MAX: usize = 200;
+    /// The end of the output, for a screen.
+    pub(super) fn last_lines(&self) -> Option<String> {
+        const BYTES_MAX: usize = 1_000;
+        const LINES_MAX: usize = 6;
         let mut end: Vec<u8> = self
             .head
             .iter()
@@ -45,11 +46,9 @@ impl OutputBuffer {
             .copied()
             .collect();
         end.reverse();
-        String::from_utf8_lossy(&end)
-            .trim_end()
-            .lines()
-            .next_back()
-            .map(str::to_owned)
+        let text = String::from_utf8_lossy(&end);
+        let lines = Vec::from_iter(text.trim_end().lines());
+        (!lines.is_empty()).then(|| lines[lines.len().saturating_sub(LINES_MAX)..].join("\n"))
     }
 
     /// The text, with a note where bytes are missing.

@@ -42,7 +42,7 @@ impl Sandbox {
         process::run(
             prepared,
             Stdio::null(),
-            job.time_limit,
+            job,
             watchdog,
             &self.cancelled,
             progress,

@@ -88,6 +88,22 @@ pub(super) fn start(
     spawn(prepared, stdin, limits)
 }
 
+fn start_with_one_pipe(
+    mut prepared: PreparedCommand,
+    stdin: Stdio,
+    limits: &CommandLimits,
+) -> Result<Child> {
+    let failed = |error| Error::io("making a pipe", error);
+    let (read, written) = std::io::pipe().map_err(failed)?;
+    prepared
+        .command
+        .stdout(written.try_clone().map_err(failed)?)
+        .stderr(written);
+    let mut child = spawn(prepared, stdin, limits)?;
+    child.stdout = Some(OwnedFd::from(read).into());
+    Ok(child)
+}
+
 /// The same with the outputs that the command has.
 pub(super) fn spawn(
     prepared: PreparedCommand,
@@ -118,7 +134,7 @@ pub(super) fn spawn(
 pub(super) fn run(
     prepared: PreparedCommand,
     stdin: Stdio,
-    limit: Duration,
+    job: &Job,
     mut watchdog: Watchdog,
     cancelled: &Cancellation,
     progress: &dyn Fn(&str),
@@ -126,11 +142,16 @@ pub(super) fn run(
     cancelled.check()?;
     let program = prepared.command.get_program().display().to_string();
     let stopwatch = Stopwatch::start();
+    let start = if job.is_command {
+        start_with_one_pipe
+    } else {
+        start
+    };
     let mut child = start(prepared, stdin, &watchdog.limits)?;
     let collected = collect(
         &mut child,
         stopwatch,
-        limit,
+        job.time_limit,
         &mut watchdog,
         cancelled,
         progress,
@@ -141,7 +162,9 @@ pub(super) fn run(
     let status = child
         .wait()
         .map_err(|error| Error::io(format!("waiting for {program}"), error))?;
-    cancelled.check()?;
+    if !job.is_command {
+        cancelled.check()?;
+    }
     let (stdout, stderr, timed_out) =
         collected.map_err(|error| Error::io(format!("reading from {program}"), error))?;
     let mut finished = Finished {
@@ -154,6 +177,9 @@ pub(super) fn run(
         accesses: Vec::new(),
         broke_rules: false,
     };
+    if cancelled.is_wanted() && !finished.succeeded() {
+        finished.remark("it was cancelled; above is what it had printed");
+    }
     if let Some(limit) = watchdog.passed {
         finished.exit = None;
         finished.remark(&format!("stopped at {limit}"));
@@ -291,8 +317,8 @@ fn collect(
         for index in open {
             if ready.streams[index] {
                 streams[index].drain()?;
-                if let Some(line) = streams[index].window.last_line() {
-                    progress(&without_controls(&line));
+                if let Some(lines) = streams[index].window.last_lines() {
+                    progress(&without_controls(&lines));
                 }
             }
         }
@@ -417,7 +443,10 @@ mod tests {
             memory_file("stdin", stdin.unwrap_or_default().as_bytes())
                 .unwrap()
                 .into(),
-            Duration::from_millis(limit_ms),
+            &Job {
+                time_limit: Duration::from_millis(limit_ms),
+                ..Job::default()
+            },
             Watchdog::new(CommandLimits::default(), Vec::new()),
             cancelled,
             &|_| {},

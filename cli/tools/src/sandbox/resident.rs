@@ -183,8 +183,12 @@ impl Conversation {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 Err(error) => return Err(error),
             }
-            if let Some(line) = said.last_line() {
-                progress(&without_controls(&line));
+            if let Some(line) = said
+                .last_lines()
+                .as_deref()
+                .and_then(|lines| lines.lines().next_back())
+            {
+                progress(&without_controls(line));
             }
             let is_due = status.is_none() && stopwatch.elapsed() > WORKING_PAUSE;
             if is_due && self.watchdog.objects(self.process.0.id()) {

@@ -10,8 +10,8 @@ use std::{
 
 use aiex_tool_calls::TestReport;
 use aiex_tools::{
-    Config, Executor, Policy, Restrictions, SyntaxCheck, SyntaxProblem, ToolCall, ToolOutcome,
-    ToolStatus, Verdict,
+    Config, Executor, Policy, PreparedCall, Restrictions, SyntaxCheck, SyntaxProblem, ToolCall,
+    ToolOutcome, ToolStatus, Verdict,
 };
 use serde_json::{Value, json};
 
@@ -85,6 +85,14 @@ impl Project {
         }
     }
 
+    pub fn reopened(self, policy: Policy) -> Self {
+        Self {
+            executor: Self::executor(self.place.path(), "state", policy),
+            ..self
+        }
+        .in_session()
+    }
+
     /// From now on programs are looked for in this `PATH`.
     pub fn search(&mut self, path: &str) {
         let config = Config {
@@ -150,6 +158,31 @@ impl Project {
         self.executor
             .with_checkpoint(&call, None, || self.executor.run(&call))
             .0
+    }
+
+    pub fn prepare(
+        &self,
+        name: &str,
+        arguments: Value,
+    ) -> Result<(ToolCall, PreparedCall), Box<ToolOutcome>> {
+        let call = self.call(name, &arguments);
+        let restrictions = Restrictions {
+            covers_needs: true,
+            ..Restrictions::default()
+        };
+        self.executor
+            .prepare(&call, &restrictions)
+            .map(|prepared| (call, prepared))
+    }
+
+    pub fn run_prepared(&self, call: &ToolCall, prepared: PreparedCall) -> ToolOutcome {
+        let restrictions = Restrictions {
+            covers_needs: true,
+            ..Restrictions::default()
+        };
+        self.executor
+            .run_prepared(call, &restrictions, Arc::new(prepared))
+            .unwrap()
     }
 
     pub fn run_under(&self, rules: &Restrictions, name: &str, arguments: Value) -> ToolOutcome {

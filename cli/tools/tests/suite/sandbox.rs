@@ -2,7 +2,9 @@
 
 mod escapes;
 mod git;
+mod guards;
 mod limits;
+mod local_git;
 mod ordinary_user;
 mod restrictions;
 mod shell;

@@ -1,6 +1,7 @@
 //! Which files matter to a request: those it names, those that a search finds, and the tests of both when tests are meant.
 
-use crate::names_in_text::is_file;
+use crate::config::Tools;
+use crate::names_in_text::{is_file, mentions};
 use crate::prompt::PromptInput;
 
 use aiex_context::{Hit, ProjectIndex};
@@ -29,10 +30,11 @@ fn question(task: &Task) -> String {
     }
 }
 
-/// The same, and what a short question refers to: "who calls it?" says nothing by itself.
-pub(super) fn question_of(call: &PromptInput) -> String {
+/// The same, and what a short question refers to: "who calls it?" says nothing by itself. A capable
+/// model has the conversation for that.
+pub(super) fn question_of(call: &PromptInput, tools: Tools) -> String {
     let question = question(&call.task);
-    let is_short = question.split_whitespace().count() < WORDS_MIN;
+    let is_short = tools != Tools::All && question.split_whitespace().count() < WORDS_MIN;
     let asked = call
         .messages
         .get(..call.turn_begins)
@@ -110,6 +112,28 @@ pub(super) fn paths(index: &ProjectIndex, question: &str, hits: &[Hit]) -> Vec<(
         }
     }
     paths
+}
+
+/// True when the request names the hit's module or function as code does: `Shop.Cart`, `total/1`, `Cart.total` or `add_item`.
+pub(super) fn names(question: &str, hit: &Hit) -> bool {
+    let full = hit.title.split(['/', ' ']).next().unwrap_or_default();
+    let starts = std::iter::once(0).chain(full.match_indices('.').map(|(at, _)| at + 1));
+    let mut endings = starts.map(|at| &full[at..]);
+    let is_written_as_code = |name: &str| {
+        name.contains(['.', '_', '?', '!'])
+            || name.chars().filter(char::is_ascii_uppercase).count() > 1
+            || [format!("{name}/"), format!("`{name}"), format!("@{name}")]
+                .iter()
+                .any(|form| question.contains(form))
+            || name == full
+    };
+    let module = full
+        .rsplit_once('.')
+        .filter(|(_, last)| !last.starts_with(char::is_uppercase));
+    endings.any(|name| mentions(question, name) && is_written_as_code(name))
+        || module.is_some_and(|(module, _)| {
+            mentions(question, module) && !question.contains(&format!("{module}."))
+        })
 }
 
 /// Adds the test file of each source file that has one.

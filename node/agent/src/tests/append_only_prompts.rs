@@ -42,7 +42,7 @@ async fn over_ten_turns_each_prompt_begins_like_the_one_before() {
     let (agent, _) = world.node_with_session().await;
     let mut client = world.watch(&agent, 0).await;
     let questions = [
-        "what does the cart module do?",
+        "what does Shop.Cart do?",
         "who calls it?",
         "what is its risk?",
         "and the order?",
@@ -79,13 +79,7 @@ async fn over_ten_turns_each_prompt_begins_like_the_one_before() {
         shares.iter().skip(1).all(|share| *share >= 90),
         "{shares:?}"
     );
-    let second = prompts[1][1..].concat();
-    for known in ["def total(items)", "`Shop.Order`: 1 call of `total/1`"] {
-        assert!(
-            second.contains(known),
-            "\"who calls it?\" does not know {known}:\n{second}"
-        );
-    }
+    assert!(prompts[0].concat().contains("def total(items)"));
     agent.shutdown().await;
 }
 
@@ -132,7 +126,7 @@ async fn a_file_that_changed_since_it_was_shown_is_said_so() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn files_are_shown_whole_with_the_task_last_and_without_configuration() {
+async fn only_named_files_are_shown_with_the_task_last() {
     let world = World::assembling(vec![vec![says("I see.")]]);
     let (agent, _) = world.node_with_session().await;
     let mut client = world.watch(&agent, 0).await;
@@ -155,10 +149,7 @@ async fn files_are_shown_whole_with_the_task_last_and_without_configuration() {
         .map(|item| item.1)
         .collect();
     assert_eq!(sources[..2], ["situation", "project"], "{items:?}");
-    for path in ["lib/shop/cart.ex", "test/shop/cart_test.exs"] {
-        assert!(sources.contains(&path), "no {path}: {items:?}");
-    }
-    assert!(!sources.contains(&"mix.exs"), "{items:?}");
+    assert_eq!(sources[2..], ["lib/shop/cart.ex"], "{items:?}");
     let code: u32 = items
         .iter()
         .filter(|item| item.0 == "code")

@@ -1,5 +1,6 @@
 //! Given these events, the next step is …
 
+mod lost_premise;
 mod mending;
 
 use super::*;

@@ -9,6 +9,7 @@ use crate::{
     Access, Effect, Result,
     command_parts::command_parts,
     definition::Definition,
+    git_words::{GitUse, has, use_of},
     lenient::{OF_SHELLS, rename},
     schema::object,
     shell_script::is_variable_name,
@@ -26,9 +27,7 @@ const HARMLESS_VARIABLES: [&str; 7] = [
 ];
 
 /// Programs that have no use for a writable project.
-const READERS: [&str; 9] = [
-    "cat", "diff", "grep", "head", "ls", "pwd", "rg", "tail", "wc",
-];
+const READERS: &str = "basename cat cd cut date diff dirname du echo file grep head jq ls nl printf pwd rg stat tail tr tree true wc which";
 /// Lower ports cannot be opened without privileges.
 const PORT_MIN: u16 = 1024;
 /// All of them must fit next to a question.
@@ -88,13 +87,14 @@ impl RunCommand {
     /// True when it can do with a read-only project and no service. It is the sandbox that holds it to that.
     #[must_use]
     pub fn only_reads(&self) -> bool {
-        let commands = crate::plain_commands(&self.argv).unwrap_or_else(|| vec![self.argv.clone()]);
-        let reads = |words: &Vec<String>| {
-            words
-                .first()
-                .is_some_and(|it| READERS.contains(&it.as_str()))
-        };
-        self.needs.is_empty() && !self.background && (self.read_only || commands.iter().all(reads))
+        self.needs.is_empty()
+            && !self.background
+            && (self.read_only || self.commands().iter().all(|words| is_reader(words)))
+    }
+
+    /// The commands of a plain script; of any other command, its own words.
+    pub fn commands(&self) -> Vec<Vec<String>> {
+        crate::plain_commands(&self.argv).unwrap_or_else(|| vec![self.argv.clone()])
     }
 
     /// The variables that [`Self::words`] does not set.
@@ -111,6 +111,25 @@ impl RunCommand {
     }
 }
 
+fn is_reader(words: &[String]) -> bool {
+    let Some((program, arguments)) = words.split_first() else {
+        return false;
+    };
+    let has_option = |starts: &[&str]| {
+        arguments
+            .iter()
+            .any(|word| starts.iter().any(|start| word.starts_with(start)))
+    };
+    match program.as_str() {
+        "git" => use_of(arguments) == GitUse::Reads && !has_option(&["--output"]),
+        "find" => !has_option(&["-delete", "-exec", "-ok", "-fprint", "-fls"]),
+        "sed" => {
+            arguments.first().is_some_and(|word| word == "-n") && !has_option(&["-i", "--in-place"])
+        }
+        program => has(READERS, program) || crate::is_filter(words),
+    }
+}
+
 fn is_harmless(variable: &str) -> bool {
     HARMLESS_VARIABLES.contains(&variable)
 }
@@ -118,7 +137,7 @@ fn is_harmless(variable: &str) -> bool {
 impl Definition for RunCommand {
     const TOOL: &str = "run_command";
     const EFFECT: Effect = Effect::Execute;
-    const DESCRIPTION: &str = "Runs a program in the project, in a sandbox without network. What git, gh and mix deps.get need is asked of the user; run one git command in a call. For a pipe or a script use [\"sh\", \"-c\", SCRIPT]. Files in $SCRATCH last for the session; /tmp does not.";
+    const DESCRIPTION: &str = "Runs a program in the project, in a sandbox without network. What git, gh and mix deps.get need is asked of the user; git push, pull and fetch go into a call of their own. For a pipe or a script use [\"sh\", \"-c\", SCRIPT]. Files in $SCRATCH, which the file tools reach too, last for the session; /tmp does not.";
     const HINT: &str = r#"send one JSON object, like {"argv": ["sh", "-c", "mix test | tail"]}"#;
 
     fn schema() -> Value {
@@ -128,7 +147,7 @@ impl Definition for RunCommand {
                 "argv": {"type": "array", "items": {"type": "string"}, "minItems": 1},
                 "timeout_ms": {"type": "integer", "minimum": 1},
                 "env": {"type": "object", "additionalProperties": {"type": "string"}},
-                "read_only": {"type": "boolean", "description": "Needs no approval: the project is read-only, no database is reached, and MIX_ENV is test"},
+                "read_only": {"type": "boolean", "description": "Needs no approval: nothing in the project is changed, no database is reached, and MIX_ENV is test"},
                 "needs": {"type": "array", "items": {"type": "string"}, "description": "To ask for: `host NAME[:PORT]`, `service localhost:PORT`, `folder PATH` (to read), or as a last resort `outside` (no sandbox)"},
                 "background": {"type": "boolean", "description": "Keeps running, like `mix phx.server`"},
                 "port": {"type": "integer", "description": "Its port, for the person's browser and your commands"},

@@ -26,8 +26,7 @@ pub struct SearchText {
 impl Definition for SearchText {
     const TOOL: &str = "search_text";
     const EFFECT: Effect = Effect::Read;
-    const DESCRIPTION: &str =
-        "Searches source files line by line. Answers lines of `path:line:text`.";
+    const DESCRIPTION: &str = "Searches source files line by line. Answers lines of `path:line:text`; with `context`, the path stands above its lines.";
     const HINT: &str = r#"send one JSON object, like {"pattern": "def total"}"#;
 
     fn schema() -> Value {

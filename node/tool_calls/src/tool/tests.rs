@@ -14,7 +14,7 @@ fn the_announced_tools_stay_byte_for_byte() {
     assert_eq!(
         [hash(specs()), hash(few_specs())],
         [
-            "cd59953f554b609719ac9811fcc60a77906b84b54a1fbdf0642f45ff450a365c",
+            "ab56e49cc988f745991d7ddfb6dc5d3d1909f2df4cba093c9d3d83214795799e",
             "293d47f149bda8e0575d33b3610a7b9022ea3731b25611ce726863d3284629ed"
         ]
     );

@@ -51,6 +51,7 @@ enum Mode {
     Ask,
     Yes,
     AcceptEdits,
+    Auto,
     AllOfTurn,
     RuleForCommand,
 }
@@ -128,6 +129,7 @@ fn check_answers(call: &ToolCall, prepared: &Arc<PreparedCall>, need: &str) {
         Mode::Ask,
         Mode::Yes,
         Mode::AcceptEdits,
+        Mode::Auto,
         Mode::AllOfTurn,
         Mode::RuleForCommand,
     ] {
@@ -182,8 +184,13 @@ fn restrictions(rules: &[[&str; 3]], call: &ToolCall) -> Restrictions {
 }
 
 fn approver(state: &ProjectState, call: &ToolCall, mode: Mode, answer: &Answer) -> Approver {
+    let standing = match mode {
+        Mode::AcceptEdits => crate::Mode::AcceptEdits,
+        Mode::Auto => crate::Mode::Auto,
+        Mode::Ask | Mode::Yes | Mode::AllOfTurn | Mode::RuleForCommand => crate::Mode::Ask,
+    };
     let mut approver = Approver::new(state.clone(), mode == Mode::Yes, *answer != Answer::Nobody)
-        .accepting_edits(mode == Mode::AcceptEdits);
+        .in_mode(crate::SharedMode::new(standing));
     if mode == Mode::RuleForCommand {
         AllowRule::of_prefix(&["git".to_owned()])
             .store(state, 0)
@@ -204,6 +211,8 @@ fn approver(state: &ProjectState, call: &ToolCall, mode: Mode, answer: &Answer) 
                     changes,
                     is_repeated,
                     open_needs,
+                    cautions: Vec::new(),
+                    is_confined: false,
                 },
                 &PersonChoice::All,
             )

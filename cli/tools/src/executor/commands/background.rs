@@ -62,7 +62,6 @@ impl Executor {
             )?;
         }
         let mut job = self.project_job(&start)?;
-        self.settle_history(&mut job, &wanted.parts(), &mixfile);
         job.env.push(("MIX_ENV".to_owned(), environment));
         job.env.extend(wanted.harmless_variables());
         self.lend_scratch(&mut job);

@@ -9,6 +9,7 @@ use super::{
     super::outcome_builder::OutcomeBuilder,
     changed_files::Sources,
     exchange::Exchange,
+    outside_notes::OutsideNotes,
     read_git::{ProjectGit, output_of},
 };
 use crate::{
@@ -121,7 +122,7 @@ impl ProjectGit<'_> {
                 .chain(wanted.message.iter().map(|_| "commit")),
         );
         let hooks = Vec::from_iter(setup.hooks(&subcommands).iter().map(|it| it.0));
-        let cause = (wanted.message.is_some() && setup.signs())
+        let cause = (wanted.message.is_some() && setup.signs_with("commit"))
             .then_some("commit.gpgsign is on")
             .or(has_filters.then_some("a file needs a filter such as Git LFS or git-crypt"));
         match (cause, self.tools.check_need(&Need::Outside)) {
@@ -137,7 +138,7 @@ impl ProjectGit<'_> {
             {
                 access.needs.push(Need::Outside);
                 access.notes.extend(has_filters.then(|| FILTERS.to_owned()));
-                self.describe_git(setup, &subcommands, &mut access);
+                OutsideNotes::new(self.tools, &mut access).of_git(setup, &subcommands, false);
             }
             _ => access
                 .notes

@@ -23,7 +23,7 @@ use super::{
     verification::COMPILE_LIMIT,
 };
 use crate::{
-    Root, ToolStatus, Verdict, WorkspacePath,
+    ToolStatus, Verdict, WorkspacePath,
     access_log::AccessLog,
     build_seed::signature,
     error::{Error, Result},
@@ -70,7 +70,29 @@ impl Executor {
             evaluated.inspect_err(|error| trail.refused("execute", LINE, error))?;
         trail.allowed_with("execute", LINE, self.tier_note(), text.len() as u64);
         trail.extend(&answer.finished.accesses);
+        let has_not_started =
+            answer.status != VmStatus::Ok && answer.is_first() && blocked.is_none();
         text.extend(blocked.map(|it| format!("\n{}; {}", it.obstacle.cause, it.obstacle.remedy)));
+        text.extend(
+            self.remarks_on_hidden("", has_not_started)
+                .iter()
+                .map(|remark| format!("\n[{remark}]")),
+        );
+        let project = WorkspacePath::parse(wanted.project.as_deref().unwrap_or("."))?;
+        let loaded = if has_not_started && !is_source_error(&text) {
+            self.secrets_of_configuration(&project)
+        } else {
+            Vec::new()
+        };
+        if self.is_granted_on_offer(&loaded) {
+            text += "\n[the user has now granted that; call it again]";
+        } else {
+            text.extend(
+                loaded.iter().map(|grant| {
+                    format!("\n[the user can allow it with: aiex create grant {grant}]")
+                }),
+            );
+        }
         Ok((
             if answer.status == VmStatus::Ok {
                 ToolStatus::Ok
@@ -148,7 +170,7 @@ impl Executor {
                 self.start_evaluation(&request(Vec::new(), COMPILE_LIMIT), made_for, trail)?;
             if started.status != VmStatus::Ok {
                 let text = format!(
-                    "the code did not run, as `mix test` does not start ({}):\n{}",
+                    "the code did not run, as the application does not start in this copy ({}):\n{}",
                     started.finished.end(),
                     clip(started.finished.combined(), OUTPUT_BYTES_MAX)
                 );
@@ -161,7 +183,7 @@ impl Executor {
             )
         };
         let mut text = told(&answer);
-        if files_of(&warm.copy) != warm.files {
+        if warm.copy.signature() != warm.files {
             text += "\n\n[the code changed files in a copy of the project; that was discarded]";
         } else if answer.status.goes_on() && answer.text("spent").is_none() {
             *slot = Some(warm);
@@ -238,25 +260,13 @@ impl Executor {
             answer,
             EvaluationVm {
                 vm,
-                files: files_of(&copy),
+                files: copy.signature(),
                 copy,
                 made_for,
                 _only_user: lock,
             },
         ))
     }
-}
-
-fn files_of(copy: &Copy) -> String {
-    let found = Root::open(&copy.tree(), false)
-        .and_then(|it| walk(&it, &WorkspacePath::root(), WalkFilter::Sources));
-    signature(
-        found
-            .unwrap_or_default()
-            .files
-            .iter()
-            .map(|it| copy.tree().join(it.as_str())),
-    )
 }
 
 fn told(answer: &MixAnswer) -> String {

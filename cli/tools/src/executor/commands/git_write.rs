@@ -1,30 +1,29 @@
-//! Git commands that write. With a writable `.git` any program could plant a hook, so the sandbox gives that only to one
-//! command of Git itself that starts nothing else. All others run as the person.
+//! Git commands that write. Local ones run in the sandbox, on a copy of Git's directory. All others run as the person.
 
 use std::{
     fs,
-    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
 };
 
-use aiex_contract::{ExtraAccess, Need};
-use aiex_tool_calls::{RunCommand, edit::unified_diff, plain_commands};
+use aiex_contract::Need;
+use aiex_tool_calls::RunCommand;
 
-use super::{exchange::Exchange, read_git::ProjectGit};
+use super::{super::agent_settings, exchange::Exchange, read_git::ProjectGit};
 use crate::{
-    Policy,
     error::{Error, Result},
+    git_quarantine::GitQuarantine,
     git_query,
     git_setup::GitSetup,
     git_words::{self, GitUse, has, makes_commits},
+    lock::Lock,
     path::WorkspacePath,
-    sandbox::{Access, Finished, Job, Mount, Tier, WriteWatch},
+    sandbox::{Access, Job, Mount, Tier},
     walk::{WalkFilter, walk},
 };
 
-/// What hook managers read, and what `mix` in a hook evaluates first.
-const READ_BY_HOOKS: &str = "lefthook.yml lefthook-local.yml .lefthook.yml .pre-commit-config.yaml .overcommit.yml .lintstagedrc package.json";
-const READ_BY_MIX: &str = "mix.exs .formatter.exs";
+const QUARANTINE: &str = "git-quarantine";
+const SETTLE: &str = include_str!("git_settle.sh");
+const EXIT_FORGED_INDEX: i32 = 90;
 /// Succeeds without a submodule, whose own settings Git would obey, and without a file that the pathspecs name.
 const IS_PLAIN: &str = r#"list=$1/list; shift
 git ls-files --stage >"$list" && ! grep -q '^160000' "$list" || exit 1
@@ -34,14 +33,17 @@ git ls-files --stage >"$list" && ! grep -q '^160000' "$list" || exit 1
 const STAY: &str = r#"set -f; words=$2; shift 2
 [ -z "$(git status --porcelain --ignore-submodules=all -- "$@")" ] || exit 1
 for word in $words; do
-  commit=$(git rev-parse --quiet --verify "$word^{commit}") || continue
+  commit=$(git rev-parse --quiet --verify "$word^{commit}" || git rev-parse --quiet --verify "origin/$word^{commit}") || continue
   [ -z "$(git rev-list -1 --full-history "HEAD...$commit" -- "$@")$(git diff-tree -r "$commit" -- "$@")" ] || exit 1
 done"#;
-/// Git starts itself through this. It may not do so in an inner repository, which a command can make at any time.
-const ONLY_AT_TOP: &str = r#"#!/bin/sh
-[ "$(pwd -P)" != "$AIEX_TOP" ] || exec "$AIEX_GIT" "$@"
-echo "$PWD is another repository; this needs \`outside\`" >&2
-exit 1"#;
+
+/// A command's copy of Git's directory. It ends with [`Self::settle`].
+pub(super) struct LentGit {
+    quarantine: GitQuarantine,
+    /// Made beforehand, as that takes programs which a cancel would stop.
+    settling: Job,
+    _only_user: Lock,
+}
 
 impl ProjectGit<'_> {
     pub(super) fn git_setup(&self) -> Option<GitSetup> {
@@ -54,90 +56,104 @@ impl ProjectGit<'_> {
 
     /// The least with which the command's uses of Git work.
     pub(super) fn git_need(&self, wanted: &RunCommand) -> Option<Need> {
-        let writes = wanted
-            .parts()
+        let parts = wanted.parts();
+        let writing = parts
             .iter()
-            .any(|it| it[0] == "git" && git_words::use_of(&it[1..]) != GitUse::Reads);
-        writes.then(|| {
-            self.sandboxed_git_words(wanted)
-                .map_or(Need::Outside, |_| Need::Git)
+            .filter(|words| words[0] == "git")
+            .map(|words| &words[1..]);
+        let mut writing =
+            Vec::from_iter(writing.filter(|words| git_words::use_of(words) >= GitUse::Local));
+        // a script in a file may do anything that is local
+        let unknown = ["rebase".to_owned()];
+        if writing.is_empty() && wanted.needs.contains(&Need::Git) {
+            writing.push(&unknown);
+        }
+        let is_local = writing
+            .iter()
+            .all(|words| git_words::use_of(words) == GitUse::Local);
+        (!writing.is_empty()).then(|| {
+            if is_local && self.does_the_same(&writing) {
+                Need::Git
+            } else {
+                Need::Outside
+            }
         })
     }
 
-    /// The words after `git`, if the sandbox does the same with them as the person's Git.
-    fn sandboxed_git_words(&self, wanted: &RunCommand) -> Option<Vec<String>> {
-        let [command] = <[_; 1]>::try_from(
-            plain_commands(&wanted.argv).unwrap_or_else(|| vec![wanted.argv.clone()]),
-        )
-        .ok()?;
-        let (program, words) = command.split_first()?;
-        let GitUse::Local { branch } = git_words::use_of(words) else {
-            return None;
-        };
-        let setup = self.git_setup()?;
-        let fits = program == "git"
-            && wanted
-                .env
+    /// True when the sandbox does the same with these words after `git` as the person's Git.
+    fn does_the_same(&self, commands: &[&[String]]) -> bool {
+        let commands = Vec::from_iter(
+            commands
                 .iter()
-                .all(|(name, value)| name == "GIT_EDITOR" && has("true :", value))
-            && self.tools.sandbox().tier() == Tier::Bubblewrap
+                .filter_map(|words| git_words::subcommand(words)),
+        );
+        let names = Vec::from_iter(commands.iter().map(|(name, _)| *name));
+        let Some(setup) = self.git_setup() else {
+            return false;
+        };
+        let fits = self.tools.sandbox().tier() == Tier::Bubblewrap
             && !self.tools.rules.are_binding
             && setup.top == self.tools.config.project_root
             && setup.is_imitated()
-            && setup.hooks(&[&words[0]]).is_empty()
-            && !(makes_commits(&words[0]) && (setup.signs() || self.rebase_starts_programs()));
+            && setup.hooks(&names).is_empty()
+            && !names.iter().any(|name| {
+                setup.signs_with(name) || makes_commits(name) && self.rebase_starts_programs()
+            });
         let unrestricted = self.tools.under(&aiex_contract::Restrictions::default());
         let plain = unrestricted.git();
-        let job = fits.then(|| plain.git_job())?.ok()?;
-        let exists = |branch| {
-            plain
-                .run_git(
-                    &job,
-                    ["show-ref", "--verify", &format!("refs/heads/{branch}")],
-                )
-                .is_ok_and(|it| it.succeeded())
+        let Some(Ok(job)) = fits.then(|| plain.git_job()) else {
+            return false;
         };
         let filtered = setup
             .filters()
-            .map(|it| format!(":(attr:filter={it})"))
+            .map(|filter| format!(":(attr:filter={filter})"))
             .collect();
-        (branch.is_none_or(exists)
-            && plain.leaves_guarded_files(job.clone(), words)
+        commands
+            .iter()
+            .all(|(name, arguments)| plain.leaves_guarded_files(job.clone(), name, arguments))
             && plain
                 .run_git_script(job, IS_PLAIN, filtered)
-                .ok()?
-                .0
-                .succeeded())
-        .then(|| words.to_vec())
+                .is_ok_and(|(finished, _)| finished.succeeded())
     }
 
     /// They are read-only, so Git would stop halfway at one that it has to change.
-    fn leaves_guarded_files(&self, job: Job, words: &[String]) -> bool {
-        let guarded = self.guarded_files();
-        if guarded.is_empty() || has("add commit", &words[0]) {
+    fn leaves_guarded_files(&self, job: Job, subcommand: &str, arguments: &[String]) -> bool {
+        let only_names_head = matches!(arguments, [option, _] if has("-c -b --create", option));
+        if has("add commit branch tag notes mv rm", subcommand) || only_names_head {
             return true;
         }
-        let implied = if words[0] == "stash" {
-            "stash"
-        } else if makes_commits(&words[0]) {
-            "ORIG_HEAD MERGE_HEAD @{upstream}"
-        } else {
-            ""
+        let implied = match subcommand {
+            "stash" => "stash",
+            "bisect" => "refs/bisect/bad",
+            other if makes_commits(other) => "ORIG_HEAD MERGE_HEAD @{upstream}",
+            _ => "",
         };
         let revisions = format!(
             "{implied} {}",
-            words[1..].join(" ").replace('=', " ").replace("..", " ")
+            arguments.join(" ").replace('=', " ").replace("..", " ")
         );
-        let given = [revisions].into_iter().chain(
-            guarded
-                .iter()
-                .map(|it| format!(":(literal){}", it.display())),
-        );
+        let files = self
+            .guarded_files()
+            .into_iter()
+            .map(|file| format!(":(literal){}", file.display()));
+        let denied = self
+            .tools
+            .config
+            .policy
+            .deny_list
+            .unwritable
+            .iter()
+            .flat_map(|rule| &rule.paths);
+        let given = [revisions]
+            .into_iter()
+            .chain(files)
+            .chain(git_query::matching(denied.map(String::as_str), "icase"));
         self.run_git_script(job, STAY, given.collect())
-            .is_ok_and(|it| it.0.succeeded())
+            .is_ok_and(|(finished, _)| finished.succeeded())
     }
 
     fn guarded_files(&self) -> Vec<PathBuf> {
+        let root = &self.tools.config.project_root;
         let protected = walk(
             self.tools.workspace.project(),
             &WorkspacePath::root(),
@@ -147,15 +163,15 @@ impl ProjectGit<'_> {
         .protected;
         let protected = protected
             .iter()
-            .filter(|it| it.as_str() != ".git")
-            .map(|it| self.tools.config.project_root.join(it.as_str()));
+            .filter(|path| path.as_str() != ".git")
+            .map(|path| root.join(path.as_str()));
+        let settings = self
+            .settings_mounts()
+            .into_iter()
+            .filter(|mount| mount.access == Access::Read);
         protected
-            .chain(
-                self.settings_mounts()
-                    .into_iter()
-                    .filter(|it| it.access == Access::Read)
-                    .map(|it| it.to),
-            )
+            .chain(settings.map(|mount| mount.to))
+            .chain(agent_settings::places(root))
             .collect()
     }
 
@@ -175,177 +191,64 @@ impl ProjectGit<'_> {
             })
     }
 
-    /// Without masks: Git would record a masked file as empty.
-    pub(super) fn run_writing_git(
-        &self,
-        wanted: &RunCommand,
-        watch: Option<&WriteWatch>,
-    ) -> Result<Finished> {
-        let words = self.sandboxed_git_words(wanted).ok_or(Error::Outdated)?;
-        let (root, mut job) = (self.tools.workspace.project(), self.personal_git()?.job);
-        for mount in job.mounts.iter_mut().filter(|it| it.to == root.location()) {
-            mount.access = Access::Write;
-        }
-        let programs = Exchange::new(self.tools.sandbox().place())?;
-        let starter = format!("{}/git", programs.shown());
-        fs::write(&starter, ONLY_AT_TOP)
-            .and_then(|()| fs::set_permissions(&starter, PermissionsExt::from_mode(0o700)))
-            .map_err(|error| Error::io("preparing a run of Git", error))?;
-        let places = [
-            ("GIT_EXEC_PATH", programs.shown().into()),
-            ("AIEX_TOP", root.location().to_owned()),
-            (
-                "AIEX_GIT",
-                self.tools.path_inside().find("git").unwrap_or_default(),
-            ),
-        ];
-        job.env
-            .extend(places.map(|(name, it)| (name.to_owned(), it.display().to_string())));
-        let kept = self
-            .guarded_files()
-            .into_iter()
-            .chain([programs.shown().into(), root.location().join(".git")]);
-        job.mounts
-            .extend(kept.map(|it| Mount::same(it, Access::Read)));
-        for directory in self
-            .tools
-            .git_directories()
-            .into_iter()
-            .filter(|it| it.is_dir())
-        {
-            job.mounts.push(Mount::same(&directory, Access::Write));
-            let kept = ["config", "config.worktree", "hooks"].map(|it| directory.join(it));
-            job.mounts.extend(
-                kept.into_iter()
-                    .filter(|it| it.exists() && !it.is_symlink())
-                    .map(|it| Mount::same(it, Access::Read)),
-            );
-        }
+    /// Gives a job the person's plain settings, and a copy of Git's directory to write.
+    pub(super) fn lend_writable(&self, job: &mut Job) -> Result<LentGit> {
+        let place = self.tools.config.state_dir.join(QUARANTINE);
+        let lock = Lock::wait_unless(&place.with_extension("lock"), &self.tools.cancellation)?;
+        let settling = self.personal_git()?.job;
+        let is_setting = |name: &str| {
+            name == "TZ" || name.starts_with("GIT_") && !has("GIT_DIR GIT_WORK_TREE", name)
+        };
+        let mut settings = Vec::from_iter(
+            settling
+                .env
+                .iter()
+                .filter(|(name, _)| is_setting(name))
+                .cloned(),
+        );
         for (key, value) in [
             ("gc.auto", "0"),
             ("maintenance.auto", "false"),
             ("submodule.recurse", "false"),
         ] {
-            git_query::add_setting(&mut job.env, key, value.to_owned());
+            git_query::add_setting(&mut settings, key, value.to_owned());
         }
+        job.env.extend(settings);
         job.env.extend(
             ["GIT_EDITOR", "GIT_SEQUENCE_EDITOR"].map(|name| (name.to_owned(), ":".to_owned())),
         );
-        job.arguments = words;
-        job.write_watch = watch.map(WriteWatch::socket);
-        job.time_limit = self
-            .tools
-            .config
-            .policy
-            .command_limit(wanted.timeout_ms, Policy::COMMAND_MAX);
-        self.tools.sandbox().run(&job, &|_| {})
+        let quarantine = GitQuarantine::open(&place, &self.tools.git_directories())
+            .map_err(|error| Error::io("copying Git's directory", error))?;
+        job.mounts.extend(quarantine.mounts());
+        job.sees_history = true;
+        Ok(LentGit {
+            quarantine,
+            settling,
+            _only_user: lock,
+        })
     }
 
-    pub(super) fn describe_git_commands(&self, parts: &[Vec<String>], access: &mut ExtraAccess) {
-        let subcommands =
-            Vec::from_iter(parts.iter().filter_map(|words| match words[0].as_str() {
-                "git" if git_words::use_of(&words[1..]) == GitUse::Reads => Some("config"),
-                "git" => git_words::subcommand(&words[1..]).map(|it| it.0),
-                program => has("gh glab tea", program).then_some("any"),
-            }));
-        if let Some(setup) = self.git_setup().filter(|_| !subcommands.is_empty()) {
-            self.describe_git(&setup, &subcommands, access);
-        }
-        if parts.iter().any(|it| it[0] == "mix") {
-            access
-                .notes
-                .push("Mix runs the project's code, with this session's changes.".to_owned());
-        }
-    }
-
-    /// Says what the person's Git will start, and shows what the session has changed of that.
-    pub(super) fn describe_git(
-        &self,
-        setup: &GitSetup,
-        subcommands: &[&str],
-        access: &mut ExtraAccess,
-    ) {
-        let (hooks, programs, places) = (
-            setup.hooks(subcommands),
-            setup.programs_of_repository(),
-            setup.places(),
-        );
-        let names = Vec::from_iter(hooks.iter().map(|it| it.0));
-        let notes = &mut access.notes;
-        notes.extend(
-            (setup.signs() && subcommands.iter().any(|it| makes_commits(it)))
-                .then(|| "Git signs with your key.".to_owned()),
-        );
-        notes.extend((!names.is_empty()).then(|| {
-            format!(
-                "Git's hooks will run where they apply, and may run the project's code: {}.",
-                names.join(", ")
-            )
-        }));
-        notes.extend((!programs.is_empty()).then(|| {
-            format!(
-                "The repository's Git settings name programs: {}.",
-                programs.join(", ")
-            )
-        }));
-        notes.extend(self.programs_of_inner_repositories());
-        let scripts = String::from_iter(
-            hooks
-                .iter()
-                .flat_map(|it| [it.1.clone(), setup.scripts().join(it.0)])
-                .flat_map(fs::read_to_string),
-        );
-        let concerns_hooks = |path: &str| {
-            let name = path.rsplit('/').next().unwrap_or(path);
-            places
-                .iter()
-                .any(|it| self.tools.config.project_root.join(path).starts_with(it))
-                || !names.is_empty()
-                    && (names.contains(&name)
-                        || scripts.contains(name)
-                        || has(READ_BY_HOOKS, name)
-                        || scripts.contains("mix ") && has(READ_BY_MIX, name))
-        };
-        let mut changes = self.tools.session_changes();
-        changes.retain(|it| it.before != it.after && concerns_hooks(&it.path));
-        changes.sort_by(|one, other| one.path.cmp(&other.path));
-        let paths = Vec::from_iter(changes.iter().map(|it| it.path.as_str()));
-        notes.extend(
-            (!paths.is_empty())
-                .then(|| format!("This session changed what they run: {}.", paths.join(", "))),
-        );
-        access.hooks_diff = changes
-            .iter()
-            .map(|it| unified_diff(&it.path, it.before.as_deref(), it.after.as_deref()))
-            .collect();
-    }
-
-    /// A command can make such a repository, and Git obeys its settings when it looks for changes there.
-    fn programs_of_inner_repositories(&self) -> impl Iterator<Item = String> {
-        let (root, found) = (
-            &self.tools.config.project_root,
-            walk(
-                self.tools.workspace.project(),
-                &WorkspacePath::root(),
-                WalkFilter::Sources,
-            )
-            .unwrap_or_default(),
-        );
-        found
-            .protected
-            .into_iter()
-            .filter(|it| it.as_str().ends_with("/.git"))
-            .filter_map(|path| {
-                let programs = GitSetup::read(
-                    root,
-                    &[root.join(path.as_str())],
-                    &self.tools.config.variables,
-                )?
-                .programs_of_repository()
-                .join(", ");
-                (!programs.is_empty())
-                    .then(|| format!("The settings in {path} name programs: {programs}."))
+    /// Takes over what Git did in a command whose `aiex` was killed.
+    pub(in crate::executor) fn settle_left_quarantine(&self) {
+        let place = self.tools.config.state_dir.join(QUARANTINE);
+        let lock = place
+            .exists()
+            .then(|| Lock::attempt(&place.with_extension("lock")));
+        if let Some(Ok(Some(lock))) = lock
+            && let Some(quarantine) = GitQuarantine::left_in(&place)
+            && let Ok(settling) = self.git_job()
+        {
+            for remark in (LentGit {
+                quarantine,
+                settling,
+                _only_user: lock,
             })
+            .settle(self, false)
+            .unwrap_or_else(|failure| vec![failure])
+            {
+                tracing::warn!(remark, "took over the Git commands of an interrupted call");
+            }
+        }
     }
 
     /// Keeps hooks, deny lists and settings that lie in the working tree read-only, and the directories above them in place.
@@ -362,6 +265,7 @@ impl ProjectGit<'_> {
                 .iter()
                 .flat_map(|it| root.join(it).canonicalize()),
         );
+        places.extend(agent_settings::places(root).flat_map(|place| place.canonicalize()));
         places.retain(|it| is_inside(&it.as_path()));
         let above = std::collections::BTreeSet::from_iter(
             places
@@ -374,5 +278,65 @@ impl ProjectGit<'_> {
             .map(|it| Mount::same(it, Access::Write))
             .chain(places.iter().map(|it| Mount::same(it, Access::Read)))
             .collect()
+    }
+}
+
+impl LentGit {
+    /// Gives remarks for the command's output. Fails when nothing of what Git did is kept.
+    pub(super) fn settle(
+        self,
+        git: &ProjectGit<'_>,
+        is_live: bool,
+    ) -> std::result::Result<Vec<String>, String> {
+        let settled = self.checked(git).and_then(|mut remarks| {
+            remarks.extend(
+                self.quarantine
+                    .take_back(is_live)
+                    .map_err(|error| error.to_string())?,
+            );
+            Ok(remarks)
+        });
+        self.quarantine.remove();
+        settled.map_err(|cause| {
+            format!("its changes to Git's index, commits and branches were discarded: {cause}")
+        })
+    }
+
+    fn checked(&self, git: &ProjectGit<'_>) -> std::result::Result<Vec<String>, String> {
+        let sandbox = git.tools.sandbox();
+        let exchange = Exchange::new(sandbox.place()).map_err(|error| error.to_string())?;
+        let copy = self.quarantine.copy();
+        let files = [
+            self.quarantine.index(),
+            copy.join("config"),
+            copy.with_file_name("config"),
+        ];
+        let mut job = self.settling.clone();
+        job.program = "sh".into();
+        job.arguments = ["-c", SETTLE, "sh", &exchange.shown()]
+            .map(str::to_owned)
+            .into();
+        job.arguments
+            .extend(files.iter().map(|file| file.display().to_string()));
+        job.mounts.extend([
+            Mount::same(&self.quarantine.common, Access::Write),
+            Mount::same(copy.parent().unwrap_or(&copy), Access::Read),
+            Mount::same(exchange.shown(), Access::Write),
+        ]);
+        let finished = sandbox
+            .run_regardless(&job)
+            .map_err(|error| error.to_string())?;
+        match finished.exit {
+            Some(0) => {}
+            Some(EXIT_FORGED_INDEX) => return Err("its index is damaged".to_owned()),
+            _ => return Err(format!("{:.300}", finished.combined())),
+        }
+        let refused = exchange.text("refused").filter(|keys| !keys.is_empty());
+        Ok(Vec::from_iter(refused.map(|keys| {
+            format!(
+                "its changes to Git's settings were discarded; they need `outside`: {:.300}",
+                keys.trim_end().replace('\n', ", ")
+            )
+        })))
     }
 }

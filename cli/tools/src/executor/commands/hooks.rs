@@ -1,9 +1,13 @@
-//! Claude Code's command hooks, once granted. They come with a repository, so they run in the sandbox.
+//! Claude Code's command hooks, once granted. They may run the project's code, so they run in the sandbox.
 
-use std::{path::Path, sync::Arc, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
-use aiex_policy::claude_tool_name;
-use aiex_tool_calls::{RunCommand, Tool};
+use aiex_policy::DenyList;
+use aiex_tool_calls::{RunCommand, Verify};
 use aiex_verification::{
     obstacles::{GrantStanding, HostMachine},
     output_sanitizing::clip,
@@ -12,7 +16,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{
-    super::Executor, changed_files::Sources, exchange::Exchange, mix_in_scripts,
+    super::{Executor, create_private, guards::GuardNotes, outcome_builder::OutcomeBuilder},
+    changed_files::Sources,
+    exchange::Exchange,
+    hook_inputs::{HookInput, hook_inputs},
+    mix_in_scripts,
     sandbox_job_builder::Start,
 };
 use crate::{
@@ -21,13 +29,12 @@ use crate::{
     error::{Error, Result},
     lock::Lock,
     path::WorkspacePath,
-    sandbox::{Access, Finished, Mount},
+    sandbox::{Access, Finished, Job, Mount, Tier},
+    walk::{WalkFilter, walk},
 };
 
 const TIME_DEFAULT: Duration = Duration::from_secs(60);
 const SAID_BYTES_MAX: usize = 4 << 10;
-/// 2 objects; the others are the shell's for a program that cannot start.
-const OBJECTING: [i32; 3] = [2, 126, 127];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum HookEvent {
@@ -44,50 +51,84 @@ pub struct Hook {
     pub matcher: String,
     pub script: String,
     pub timeout_ms: Option<u64>,
+    /// Its `if`: it runs only for the calls or files that this names.
+    pub condition: Option<DenyList>,
+    /// Where it starts, and its `CLAUDE_PROJECT_DIR`: the project, or a folder of the repository above it.
+    pub folder: PathBuf,
+    /// For one of the person's own settings: where its scripts lie.
+    pub lent: Vec<PathBuf>,
 }
 
-/// A hook that did not simply pass.
+/// What a hook had to say.
 #[derive(Debug)]
 pub struct HookReport {
-    /// False when it failed instead.
-    pub objects: bool,
+    pub answer: HookAnswer,
     pub said: String,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum HookAnswer {
+    Objects,
+    Asks,
+    Fails,
+    /// It passes, with something for the model.
+    Adds,
+}
+
+impl Hook {
+    fn is_for(&self, (tool, input): &HookInput<'_>, root: &Path) -> bool {
+        let pattern = regex::bytes::Regex::new(&format!("(?-u)^(?:{})$", self.matcher)).ok();
+        let holds = |condition: &DenyList| {
+            let file = Path::new(input["file_path"].as_str().unwrap_or_default())
+                .strip_prefix(root)
+                .ok();
+            condition.names_input(tool, input["command"].as_str(), file.and_then(Path::to_str))
+        };
+        (self.matcher.is_empty() || pattern.is_none_or(|pattern| pattern.is_match(tool.as_bytes())))
+            && self.condition.as_ref().is_none_or(holds)
+    }
+}
+
 impl Executor {
-    /// Fails when a hook objects to the call, or cannot run.
+    pub(in crate::executor) fn has_hooks(&self, event: HookEvent, call: &ToolCall) -> bool {
+        !self.hook_calls(event, call, &[]).is_empty()
+    }
+
+    /// Fails when a hook objects. One that fails or asks leaves the decision to the person.
     pub(in crate::executor) fn hooks_before(
         &self,
         call: &ToolCall,
         changes: &[FileChange],
         trail: &mut AccessLog,
-    ) -> Result<()> {
-        for hook in self.hooks(HookEvent::PreToolUse, &call.name) {
-            for input in self.hook_inputs(call, changes) {
-                if let Some(HookReport { said, .. }) = self.run_hook(hook, input, false, trail) {
-                    return Err(Error::Blocked { said });
-                }
+    ) -> Result<GuardNotes> {
+        let mut notes = GuardNotes::default();
+        for (hook, input) in self.hook_calls(HookEvent::PreToolUse, call, changes) {
+            let Some(HookReport { answer, said }) = self.run_hook(hook, input, false, trail) else {
+                continue;
+            };
+            match answer {
+                HookAnswer::Objects => return Err(Error::Blocked { said }),
+                HookAnswer::Asks | HookAnswer::Fails if notes.cautions.contains(&said) => {}
+                HookAnswer::Asks | HookAnswer::Fails => notes.cautions.push(said),
+                HookAnswer::Adds => notes.for_model.push(said),
             }
         }
-        Ok(())
+        self.cancellation.check().map(|()| notes)
     }
 
     /// What they change, such as formatting, is part of the call.
     pub(in crate::executor) fn hooks_after(&self, call: &ToolCall, outcome: &mut ToolOutcome) {
-        let hooks = self.hooks(HookEvent::PostToolUse, &call.name);
-        if hooks.is_empty() || outcome.status != ToolStatus::Ok && outcome.changes.is_empty() {
+        let calls = self.hook_calls(HookEvent::PostToolUse, call, &outcome.changes);
+        if calls.is_empty() || outcome.status != ToolStatus::Ok && outcome.changes.is_empty() {
             return;
         }
         let before = (!outcome.changes.is_empty()).then(|| Sources::take(self.workspace.project()));
         let (mut trail, mut said) = (AccessLog::default(), Vec::new());
-        for mut input in self.hook_inputs(call, &outcome.changes) {
-            input["tool_response"] =
-                json!({"stdout": outcome.output, "filePath": input["tool_input"]["file_path"]});
+        for (hook, mut input) in calls {
+            input["tool_response"] = json!({"stdout": outcome.output, "stderr": "", "filePath": input["tool_input"]["file_path"]});
             said.extend(
-                hooks
-                    .iter()
-                    .filter_map(|it| self.run_hook(it, input.clone(), before.is_some(), &mut trail))
-                    .map(|it| it.said),
+                self.run_hook(hook, input, before.is_some(), &mut trail)
+                    .map(|report| report.said),
             );
         }
         let writers = self.take_writers();
@@ -114,13 +155,7 @@ impl Executor {
             }
         }
         outcome.accesses.extend(trail.into_records());
-        if aiex_contract::text_and_image(&outcome.output).is_none()
-            && !outcome.output.starts_with('{')
-        {
-            outcome
-                .output
-                .extend(said.iter().map(|it| format!("\n[{it}]")));
-        }
+        OutcomeBuilder::add_remarks(outcome, &said);
     }
 
     /// Runs a hook at the end of a turn, and gives its objection.
@@ -129,91 +164,89 @@ impl Executor {
         &self,
         hook: &Hook,
         restrictions: &Restrictions,
+        session_id: &str,
         is_repeated: bool,
     ) -> Option<HookReport> {
         let executor = self.under(restrictions);
-        executor
-            .hooks(HookEvent::Stop, "")
-            .contains(&hook)
-            .then(|| {
-                executor.run_hook(
+        session_id.clone_into(&mut executor.memory().session_id);
+        let is_granted = executor
+            .granted_hooks(HookEvent::Stop)
+            .any(|granted| granted == hook);
+        is_granted.then(|| {
+            executor.run_hook(
+                hook,
+                json!({"stop_hook_active": is_repeated}),
+                false,
+                &mut AccessLog::default(),
+            )
+        })?
+    }
+
+    fn granted_hooks(&self, event: HookEvent) -> impl Iterator<Item = &Hook> {
+        let hooks = self.config.policy.hooks.iter();
+        hooks.filter(move |hook| {
+            hook.event == event
+                && self.standing(&Grant::Hook(hook.script.clone())) == GrantStanding::Granted
+        })
+    }
+
+    /// Each hook with what it gets of the call.
+    fn hook_calls(
+        &self,
+        event: HookEvent,
+        call: &ToolCall,
+        changes: &[FileChange],
+    ) -> Vec<(&Hook, Value)> {
+        let root = &self.config.project_root;
+        let inputs = std::cell::LazyCell::new(|| hook_inputs(call, changes, root));
+        let mut calls = Vec::new();
+        for hook in self
+            .granted_hooks(event)
+            .filter(|_| call.name != Verify::NAME)
+        {
+            let wanted = inputs.iter().filter(|input| hook.is_for(input, root));
+            calls.extend(wanted.map(|(tool, input)| {
+                (
                     hook,
-                    json!({"stop_hook_active": is_repeated}),
-                    false,
-                    &mut AccessLog::default(),
+                    json!({"tool_name": tool, "tool_input": input, "tool_use_id": call.call_id}),
                 )
-            })?
+            }));
+        }
+        calls
     }
 
-    fn hooks(&self, event: HookEvent, tool: &str) -> Vec<&Hook> {
-        let matches = |hook: &Hook| {
-            let pattern = regex::bytes::Regex::new(&format!("(?-u)^(?:{})$", hook.matcher)).ok();
-            tool.is_empty()
-                || hook.matcher.is_empty()
-                || pattern.is_none_or(|it| it.is_match(claude_tool_name(tool).as_bytes()))
-        };
-        let hooks =
-            self.config.policy.hooks.iter().filter(|it| {
-                it.event == event && tool != aiex_tool_calls::Verify::NAME && matches(it)
-            });
-        hooks
-            .filter(|it| self.standing(&Grant::Hook(it.script.clone())) == GrantStanding::Granted)
-            .collect()
-    }
-
-    /// As Claude Code writes them; one for each file of an edit.
-    fn hook_inputs(&self, call: &ToolCall, changes: &[FileChange]) -> Vec<Value> {
-        let absolute = |path: &str| self.config.project_root.join(path).display().to_string();
-        let inputs = match Tool::of(call) {
-            Ok(Tool::RunCommand(command)) => vec![match &command.argv[..] {
-                [shell, option, script] if shell.ends_with("sh") && option == "-c" => json!({"command": script}),
-                words => json!({"command": words.join(" ")}),
-            }],
-            Ok(Tool::Commit(commit)) => vec![json!({"command": commit.message.map_or_else(|| "git switch -c".to_owned(), |it| format!("git commit -m {it:?}"))})],
-            Ok(Tool::ReadFile(read)) => vec![json!({"file_path": absolute(&read.path)})],
-            _ if changes.is_empty() => vec![serde_json::from_str(&call.arguments).unwrap_or_default()],
-            _ => changes.iter().map(|it| json!({"file_path": absolute(&it.path), "content": it.after, "old_string": it.before, "new_string": it.after})).collect(),
-        };
-        inputs
-            .into_iter()
-            .map(|it| json!({"tool_name": claude_tool_name(&call.name), "tool_input": it}))
-            .collect()
-    }
-
-    /// Gives its objection, or why it failed.
     fn run_hook(
         &self,
         hook: &Hook,
         mut input: Value,
-        may_write: bool,
+        may_edit: bool,
         trail: &mut AccessLog,
     ) -> Option<HookReport> {
-        (input["hook_event_name"], input["cwd"]) = (
-            json!(hook.event),
-            self.config.project_root.to_string_lossy().into(),
-        );
+        input["hook_event_name"] = json!(hook.event);
+        input["cwd"] = self.config.project_root.to_string_lossy().into();
+        input["session_id"] = self.memory().session_id.clone().into();
+        input["permission_mode"] = "default".into();
+        input["transcript_path"] = "/dev/null".into();
         let executor = Self {
-            may_write: Arc::new(may_write.into()),
+            may_write: Arc::new((may_edit || self.sandbox().can_cover_mounts()).into()),
             prepared: None,
             ..self.clone()
         };
         trail.allowed_with("execute", &hook.script, executor.tier_note(), 0);
-        let (objects, said) = match executor.hook_run(hook, &input) {
-            Ok(finished) => objection(hook.event, &finished)?,
-            Err(error) => (false, format!("cannot run: {error}")),
+        let (answer, said) = match executor.hook_run(hook, &input, may_edit) {
+            Ok(finished) => answer_of(&finished)?,
+            Err(error) => (HookAnswer::Fails, format!("cannot run: {error}")),
         };
-        Some(HookReport {
-            objects,
-            said: format!(
-                "the {:?} hook `{:.200}` {}",
-                hook.event,
-                hook.script,
-                clip(said.trim().to_owned(), SAID_BYTES_MAX)
-            ),
-        })
+        let said = format!(
+            "the {:?} hook `{:.200}` {}",
+            hook.event,
+            hook.script,
+            clip(said.trim().to_owned(), SAID_BYTES_MAX)
+        );
+        Some(HookReport { answer, said })
     }
 
-    fn hook_run(&self, hook: &Hook, input: &Value) -> Result<Finished> {
+    fn hook_run(&self, hook: &Hook, input: &Value, may_edit: bool) -> Result<Finished> {
         let exchange = Exchange::new(self.sandbox().place())?;
         let file = format!("{}/input.json", exchange.shown());
         std::fs::write(&file, input.to_string())
@@ -227,22 +260,28 @@ impl Executor {
             &file,
         ]
         .map(str::to_owned);
-        let limit = self
-            .config
-            .policy
-            .command_limit(hook.timeout_ms, TIME_DEFAULT);
         let mut job = self.project_job(&Start {
             project: &WorkspacePath::root(),
             program: Path::new("sh"),
             words: &words,
             environment: "dev",
-            limit,
+            limit: self
+                .config
+                .policy
+                .command_limit(hook.timeout_ms, TIME_DEFAULT),
         })?;
+        if !may_edit && self.sandbox().can_cover_mounts() {
+            // before those that hide a part of them
+            let after_project = job
+                .mounts
+                .iter()
+                .position(|mount| mount.to == self.config.project_root)
+                .map_or(0, |at| at + 1);
+            job.mounts
+                .splice(after_project..after_project, self.sources_read_only()?);
+        }
+        self.lend_folders(hook, &mut job)?;
         job.mounts.push(Mount::same(exchange.shown(), Access::Read));
-        job.env.push((
-            "CLAUDE_PROJECT_DIR".to_owned(),
-            self.config.project_root.display().to_string(),
-        ));
         let parts =
             RunCommand::of_words(["sh", "-c", &hook.script].map(str::to_owned).to_vec()).parts();
         let mut locks = Vec::new();
@@ -261,51 +300,145 @@ impl Executor {
         }
         self.run_job("hook", &job)
     }
+
+    /// A hook often keeps a log. It can, at the top, in `.claude` and in what Git ignores there.
+    fn sources_read_only(&self) -> Result<Vec<Mount>> {
+        let root = self.workspace.project();
+        let files = walk(root, &WorkspacePath::root(), WalkFilter::Sources)?.files;
+        let tops = std::collections::BTreeSet::from_iter(
+            files
+                .iter()
+                .filter_map(|path| path.as_str().split('/').next()),
+        );
+        let sources = tops
+            .into_iter()
+            .filter(|name| *name != ".claude" && !name.ends_with(".log"));
+        Ok(sources
+            .map(|name| Mount::same(root.location().join(name), Access::Read))
+            .collect())
+    }
+
+    fn lend_folders(&self, hook: &Hook, job: &mut Job) -> Result<()> {
+        let folder = hook
+            .folder
+            .canonicalize()
+            .unwrap_or_else(|_| self.config.project_root.clone());
+        job.env.push((
+            "CLAUDE_PROJECT_DIR".to_owned(),
+            folder.display().to_string(),
+        ));
+        if self.sandbox().tier() == Tier::Container {
+            return Ok(());
+        }
+        let above = (folder != self.config.project_root).then_some(&folder);
+        let mut first = Vec::from_iter(
+            hook.lent
+                .iter()
+                .chain(above)
+                .map(|place| Mount::same(place, Access::Read)),
+        );
+        if self.sandbox().can_cover_mounts() {
+            let own = self
+                .config
+                .policy
+                .hidden
+                .iter()
+                .flat_map(|place| place.canonicalize());
+            let is_lent = |own: &PathBuf| {
+                own.is_dir()
+                    && hook
+                        .lent
+                        .iter()
+                        .chain(above)
+                        .any(|place| own.starts_with(place))
+            };
+            first.extend(
+                own.filter(is_lent)
+                    .map(|own| Mount::same(own, Access::Hidden)),
+            );
+        }
+        // `~` has to lead to its scripts
+        if let Some(home) = self
+            .config
+            .variables
+            .get("HOME")
+            .filter(|_| !hook.lent.is_empty())
+        {
+            job.env.push(("HOME".to_owned(), home.clone()));
+            if self.sandbox().can_move_mounts() {
+                let from = self.sandbox().place().join("hook-home");
+                create_private(&from)?;
+                first.insert(
+                    0,
+                    Mount {
+                        from,
+                        to: home.into(),
+                        access: Access::Write,
+                    },
+                );
+            }
+        }
+        job.mounts.splice(..0, first);
+        job.directory = folder;
+        Ok(())
+    }
 }
 
-fn objection(event: HookEvent, finished: &Finished) -> Option<(bool, String)> {
+/// `None` when it simply passes.
+fn answer_of(finished: &Finished) -> Option<(HookAnswer, String)> {
     let answer: Value = serde_json::from_str(&finished.stdout).unwrap_or_default();
     let specific = &answer["hookSpecificOutput"];
     let decision = specific["permissionDecision"]
         .as_str()
         .or(answer["decision"].as_str());
-    match finished.exit {
-        Some(0)
-            if matches!(decision, Some("deny" | "block" | "ask"))
-                || answer["continue"] == false =>
-        {
-            let reasons = [
-                &specific["permissionDecisionReason"],
-                &answer["reason"],
-                &answer["stopReason"],
-            ];
-            Some((
-                true,
-                format!(
-                    "objects: {}",
-                    reasons
-                        .into_iter()
-                        .find_map(Value::as_str)
-                        .unwrap_or_default()
-                ),
-            ))
+    let reasons = [
+        &specific["permissionDecisionReason"],
+        &answer["reason"],
+        &answer["stopReason"],
+    ];
+    let reason = reasons
+        .into_iter()
+        .find_map(Value::as_str)
+        .unwrap_or_default();
+    Some(match finished.exit {
+        Some(0) if matches!(decision, Some("deny" | "block")) || answer["continue"] == false => {
+            (HookAnswer::Objects, format!("objects: {reason}"))
         }
-        Some(0) => None,
-        Some(2) => Some((true, format!("objects: {}", finished.combined()))),
+        Some(0) if decision == Some("ask") => (HookAnswer::Asks, format!("asks: {reason}")),
+        Some(0) if specific["updatedInput"].is_object() => (
+            HookAnswer::Asks,
+            "wants to change the call, which Aiex does not do".to_owned(),
+        ),
+        Some(0) => (
+            HookAnswer::Adds,
+            format!("adds: {}", specific["additionalContext"].as_str()?),
+        ),
+        Some(2) => (
+            HookAnswer::Objects,
+            format!("objects: {}", finished.combined()),
+        ),
         // `grep -q … && exit 2` ends with 1 when all is well
-        Some(code)
-            if event == HookEvent::PreToolUse && !OBJECTING.contains(&code)
-                || code == 1 && finished.combined().is_empty() =>
+        Some(1) if finished.combined().is_empty() => return None,
+        _ if finished
+            .combined()
+            .to_lowercase()
+            .contains("read-only file system") =>
         {
-            None
+            (
+                HookAnswer::Fails,
+                format!(
+                    "failed, as only a hook after an edit may change the project's files: {:.500}",
+                    finished.combined()
+                ),
+            )
         }
-        _ => Some((
-            false,
+        _ => (
+            HookAnswer::Fails,
             format!(
                 "failed in the sandbox, {}: {}",
                 finished.end(),
                 finished.combined()
             ),
-        )),
-    }
+        ),
+    })
 }

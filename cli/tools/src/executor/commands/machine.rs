@@ -226,6 +226,7 @@ impl Executor {
 
     /// Asks the person, and keeps the answer.
     pub(in crate::executor) fn is_granted_on_offer(&self, offers: &[Grant]) -> bool {
+        let offers = &self.with_related(offers);
         let answer = (!offers.is_empty()).then(|| (self.offer)(offers)).flatten();
         match answer {
             Some(true) => self.grants().granted.extend(offers.iter().cloned()),
@@ -233,6 +234,30 @@ impl Executor {
             None => {}
         }
         answer == Some(true)
+    }
+
+    /// The configuration stops at its first missing variable, so each would be a question of its own.
+    fn with_related(&self, offers: &[Grant]) -> Vec<Grant> {
+        let mut all = offers.to_vec();
+        if offers
+            .iter()
+            .any(|grant| matches!(grant, Grant::Variable(_)))
+        {
+            let texts = ["config/config.exs", "config/test.exs", "config/runtime.exs"]
+                .map(|path| self.text_or_empty(path));
+            let names = texts
+                .iter()
+                .flat_map(|text| aiex_verification::obstacles::required_variables(text));
+            for grant in names
+                .filter(|name| self.withholds(name))
+                .flat_map(Grant::variable)
+            {
+                if self.standing(&grant) == GrantStanding::Open && !all.contains(&grant) {
+                    all.push(grant);
+                }
+            }
+        }
+        all
     }
 
     /// Says so when the sandbox has another program under this name than the person's shell.

@@ -6,7 +6,7 @@ use aiex_contract::{ExtraAccess, Need};
 use aiex_tool_calls::RunCommand;
 use aiex_verification::obstacles::HostMachine;
 
-use super::super::Executor;
+use super::{super::Executor, outside_notes::OutsideNotes};
 use crate::{
     Attendance, Grant,
     access_log::AccessLog,
@@ -30,7 +30,6 @@ impl Executor {
         }
         let (parts, git) = (wanted.parts(), self.git().git_need(wanted));
         let asked = wanted.needs.iter().map(|need| match need {
-            // any other program could write Git's configuration, too
             Need::Git => Ok(git.clone().unwrap_or(Need::Outside)),
             Need::Folder(path) => self.folder_need(path),
             other => Ok(other.clone()),
@@ -63,7 +62,11 @@ impl Executor {
         access.needs = Vec::from_iter(needs);
         if access.is_outside() {
             access.needs = vec![Need::Outside];
-            self.git().describe_git_commands(&parts, &mut access);
+            OutsideNotes::new(self, &mut access).of_command(wanted);
+        } else if access.needs.contains(&Need::Git) && self.may_show_private_history(wanted) {
+            access
+                .notes
+                .push("With Git, it can read the files of your deny list.".to_owned());
         }
         Ok(access)
     }

@@ -60,21 +60,24 @@ impl Executor {
                 .config
                 .policy
                 .command_limit(wanted.timeout_ms, Policy::COMMAND_MAX),
+            is_command: true,
             ..Job::default()
         };
         (self.progress)(name);
-        let mut finished = self
-            .sandbox()
-            .run_outside(&job, &|line| (self.progress)(&format!("{name}: {line}")))?;
-        for secret in secrets(&self.config.variables) {
-            for text in [&mut finished.stdout, &mut finished.stderr] {
-                *text = text.replace(&secret, "[redacted]");
-            }
-        }
+        let secrets = secrets(&self.config.variables);
+        let redacted = |text: &str| {
+            secrets.iter().fold(text.to_owned(), |text, secret| {
+                text.replace(secret, "[redacted]")
+            })
+        };
+        let mut finished = self.sandbox().run_outside(&job, &|lines| {
+            self.tell_output(name, &job, &redacted(lines));
+        })?;
+        finished.stdout = redacted(&finished.stdout);
         if !finished.succeeded()
             && PROMPT_FAILURES
                 .iter()
-                .any(|it| finished.stderr.contains(it))
+                .any(|it| finished.stdout.contains(it))
         {
             finished.remark("a command cannot prompt here; the user needs ssh-agent, an unlocked gpg-agent or a Git credential helper");
         }

@@ -58,18 +58,21 @@ pub(super) enum CopyPurpose {
     Elsewhere,
     /// A verdict that nobody was asked about; it may need a trial beside it.
     Check,
+    /// A command that nobody was asked about.
+    ReadOnly,
     /// By its place in [`EVALUATIONS`].
     Evaluation(usize),
 }
 
 impl CopyPurpose {
-    const fn name(self) -> &'static str {
+    pub(super) const fn name(self) -> &'static str {
         match self {
             Self::Trial => "copy",
             Self::OldTests => "old-tests",
             Self::Generated => "generated",
             Self::Elsewhere => "elsewhere",
             Self::Check => "check",
+            Self::ReadOnly => "read-only",
             Self::Evaluation(number) => EVALUATIONS[number],
         }
     }
@@ -161,6 +164,19 @@ impl Copy {
         links
             .iter()
             .try_for_each(|(path, target)| tree.link(path, target))
+    }
+
+    /// Changes with any file of it that Git does not ignore.
+    pub(super) fn signature(&self) -> String {
+        let found = Root::open(&self.tree(), false)
+            .and_then(|root| walk(&root, &WorkspacePath::root(), WalkFilter::Sources));
+        crate::build_seed::signature(
+            found
+                .unwrap_or_default()
+                .files
+                .iter()
+                .map(|path| self.tree().join(path.as_str())),
+        )
     }
 
     fn is_elsewhere(&self) -> bool {

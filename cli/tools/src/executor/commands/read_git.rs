@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use aiex_tool_calls::{GitQuery, ReadGit};
+use aiex_verification::obstacles::HostMachine as _;
 
 use super::super::Executor;
 use super::{exchange::Exchange, sandbox_job_builder::Start};
@@ -20,6 +21,10 @@ const EXIT_NO_KEY: i32 = 1;
 const EXIT_USAGE: i32 = 129;
 /// Above the project, Git needs these to know what is ignored and what is text.
 const SETTINGS_FILES: [&str; 2] = [".gitignore", ".gitattributes"];
+
+/// Git would call the files outside of the project deleted.
+const SKIP_OTHERS: &str = r#"cp -p "$2" "$1/index"; export GIT_INDEX_FILE=$1/index
+git ls-files -z -- :/ ':(exclude).' | git -c core.splitIndex=false update-index -z --skip-worktree --stdin"#;
 
 /// The project's repository, under the restrictions of the present call.
 pub struct ProjectGit<'g> {
@@ -149,6 +154,69 @@ impl ProjectGit<'_> {
         self.tools.rules.check_read(&place).map(|()| path)
     }
 
+    /// True when a commit has a file that one of the patterns covers, and when Git cannot tell.
+    pub(in crate::executor) fn has_ever_had(&self, patterns: &[&str]) -> bool {
+        let words = [
+            "rev-list",
+            "-1",
+            "--all",
+            "--reflog",
+            "--full-history",
+            "--",
+        ]
+        .map(str::to_owned);
+        let words = words
+            .into_iter()
+            .chain(git_query::matching(patterns.iter().copied(), "icase"));
+        let found = self.git_job().and_then(|job| self.run_git(&job, words));
+        !found.is_ok_and(|finished| finished.succeeded() && finished.stdout.is_empty())
+    }
+
+    /// Shows a job Git's directories, read-only. Below the repository's top, its index skips the files that the job cannot see.
+    pub(super) fn lend_for_reading(&self, job: &mut Job) -> Result<Option<Exchange>> {
+        let (root, directories) = (
+            &self.tools.config.project_root,
+            self.tools.git_directories(),
+        );
+        let outside = directories.iter().filter(|git| !git.starts_with(root));
+        let is_below_top = directories
+            .first()
+            .is_some_and(|git| git.parent() != Some(root));
+        job.mounts
+            .splice(..0, outside.map(|git| Mount::same(git, Access::Read)));
+        let own = directories
+            .last()
+            .filter(|_| is_below_top && !self.tools.has_network());
+        let Some(index) = own
+            .map(|own| own.join("index"))
+            .filter(|index| index.is_file())
+        else {
+            return Ok(None);
+        };
+        let git = self.git_job()?;
+        let settings = git
+            .mounts
+            .iter()
+            .filter(|mount| SETTINGS_FILES.iter().any(|name| mount.to.ends_with(name)));
+        job.mounts.splice(..0, settings.cloned());
+        let (finished, exchange) =
+            self.run_git_script(git, SKIP_OTHERS, vec![index.display().to_string()])?;
+        output_of(finished)?;
+        let copy = Path::new(&exchange.shown()).join("index");
+        if self.tools.sandbox().can_move_mounts() {
+            job.mounts.push(Mount {
+                from: copy,
+                to: index,
+                access: Access::Read,
+            });
+        } else {
+            job.env
+                .push(("GIT_INDEX_FILE".to_owned(), copy.display().to_string()));
+            job.mounts.push(Mount::same(exchange.shown(), Access::Read));
+        }
+        Ok(Some(exchange))
+    }
+
     pub(super) fn closed_patterns(&self) -> Vec<String> {
         let rules = &self.tools.rules.restrictions.unreadable;
         rules.iter().flat_map(|rule| &rule.paths).cloned().collect()
@@ -209,6 +277,7 @@ impl ProjectGit<'_> {
         let mut job = self
             .tools
             .plain_job(root.location().to_owned(), &start, mounts)?;
+        job.sees_history = true;
         // the repository's own settings could name another tree
         let places = [("GIT_WORK_TREE", top), ("GIT_DIR", &top.join(".git"))];
         job.env
@@ -250,7 +319,12 @@ pub(super) fn output_of(finished: Finished) -> Result<String> {
     if finished.succeeded() {
         return Ok(finished.combined());
     }
-    let said = match finished.stderr.lines().next() {
+    let said = match finished
+        .stderr
+        .lines()
+        .next()
+        .or(finished.stdout.lines().next())
+    {
         Some(line) if !finished.timed_out => line.replace("^{commit}", ""),
         _ => finished.end(),
     };

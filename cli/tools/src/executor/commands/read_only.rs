@@ -4,7 +4,12 @@ use std::path::Path;
 
 use aiex_tool_calls::RunCommand;
 
-use super::{super::Executor, COMMAND_DEFAULT, sandbox_job_builder::Start};
+use super::{
+    super::Executor,
+    COMMAND_DEFAULT, CommandHistory,
+    project_copy::{Copy, CopyPurpose},
+    sandbox_job_builder::Start,
+};
 use crate::{
     ToolStatus, Verdict,
     access_log::AccessLog,
@@ -15,7 +20,7 @@ use crate::{
 };
 
 /// A build of its own, so that it cannot change what a verdict runs.
-const BUILD: &str = "read-only";
+const BUILD: &str = CopyPurpose::ReadOnly.name();
 
 impl Executor {
     /// False where the sandbox could not hold it to that.
@@ -38,7 +43,7 @@ impl Executor {
         let finished = self
             .read_only_run(wanted)
             .inspect_err(|error| trail.refused("execute", &line, error))?;
-        let text = finished.combined();
+        let text = self.fitted_output(&finished);
         trail.allowed_with("execute", &line, self.tier_note(), text.len() as u64);
         trail.extend(&finished.accesses);
         let status = if finished.succeeded() {
@@ -49,48 +54,67 @@ impl Executor {
         Ok((status, format!("{}\n{text}", finished.end()), None))
     }
 
+    /// Tests write temporary files into the project, so Mix runs in a copy.
     fn read_only_run(&self, wanted: &RunCommand) -> Result<Finished> {
         let (root, argv, parts) = (WorkspacePath::root(), wanted.words(), wanted.parts());
         let _build = Lock::wait_unless(&self.build_lock(BUILD), &self.cancellation)?;
-        if parts.iter().any(|it| it[0] == "mix") || self.may_start_mix(&parts) {
-            let _seed = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
-            self.follow_build(&root, "test")?;
-            self.follow(
-                &root,
-                BUILD,
-                Some(self.build_directory(&root, "test")),
-                true,
-            )?;
-        }
-        let limit = self
-            .config
-            .policy
-            .command_limit(wanted.timeout_ms, COMMAND_DEFAULT);
-        let mut job = self.project_job(&Start {
+        let start = Start {
             project: &root,
             program: Path::new(&argv[0]),
             words: &argv[1..],
             environment: BUILD,
-            limit,
-        })?;
-        let build = self.build_directory(&root, BUILD);
-        for mount in job.mounts.iter_mut().filter(|it| {
-            matches!(it.access, Access::Write | Access::WriteUnprotected) && it.to != build
-        }) {
-            mount.access = Access::Read;
+            limit: self
+                .config
+                .policy
+                .command_limit(wanted.timeout_ms, COMMAND_DEFAULT),
+        };
+        let runs_mix = parts.iter().any(|it| it[0] == "mix") || self.may_start_mix(&parts);
+        let copy = runs_mix
+            .then(|| self.copy_beneath(CopyPurpose::ReadOnly))
+            .transpose()?;
+        let mut job = match &copy {
+            Some(copy) => {
+                let _seed = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
+                self.follow_build(&root, "test")?;
+                self.git()
+                    .with_ignore_rules(self.copied_job(copy, &start)?)?
+            }
+            None => self.project_job(&start)?,
+        };
+        let own = [
+            Some(self.build_directory(&root, BUILD)),
+            copy.as_ref().map(Copy::tree),
+        ];
+        for mount in &mut job.mounts {
+            if matches!(mount.access, Access::Write | Access::WriteUnprotected)
+                && !own
+                    .iter()
+                    .flatten()
+                    .any(|place| mount.from.starts_with(place))
+            {
+                mount.access = Access::Read;
+            }
         }
-        let no_history = self.settle_history(&mut job, &parts, &self.top_mixfile());
+        job.is_command = true;
         job.services.clear();
         job.env.retain(|(name, _)| !self.is_granted_variable(name));
         job.env.push(("MIX_ENV".to_owned(), "test".to_owned()));
         job.env.extend(wanted.harmless_variables());
         self.lend_scratch(&mut job);
-        let mut finished = self.run_job(&wanted.argv.join(" "), &job)?;
-        if let Some(why) = no_history {
-            finished.remark(why);
-        }
+        let history = CommandHistory::lend(self, wanted, &mut job)?;
+        let before = copy.as_ref().map(Copy::signature);
+        let mut finished = history.finish(self.run_job(&wanted.argv.join(" "), &job))?;
         self.remark_on_programs(&parts, &mut finished);
-        self.remark_on_private_files(&argv.join(" "), &mut finished);
+        if before != copy.as_ref().map(Copy::signature) {
+            finished
+                .remark("it is read-only, so its changes to the project's files were discarded");
+        } else if finished
+            .stdout
+            .to_lowercase()
+            .contains("read-only file system")
+        {
+            finished.remark("a read-only command can write only to /tmp and $SCRATCH");
+        }
         Ok(finished)
     }
 }

@@ -267,7 +267,7 @@ impl Executor {
         directories
     }
 
-    pub(super) fn git_directories(&self) -> Vec<PathBuf> {
+    pub(in crate::executor) fn git_directories(&self) -> Vec<PathBuf> {
         let home = self
             .config
             .variables

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use crate::project::{Project, check_outcome};
 
-fn git(directory: &Path, words: &[&str]) -> String {
+pub fn git(directory: &Path, words: &[&str]) -> String {
     let mut command = Command::new("git");
     command.args([
         "-c",
@@ -75,11 +75,7 @@ fn changes_and_history_are_read_also_below_the_top_of_a_repository() {
         let outcome = project.run("read_git", json!({"command": "log", "revision": "nope"}));
         check_outcome(&outcome, ToolStatus::Failed, "'nope'");
         let outcome = project.run("run_command", json!({"argv": ["git", "log"]}));
-        assert_eq!(
-            outcome.output.contains("use read_git"),
-            top == "..",
-            "{outcome:?}"
-        );
+        check_outcome(&outcome, ToolStatus::Ok, "Begin");
     }
 }
 

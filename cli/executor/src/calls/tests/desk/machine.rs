@@ -28,7 +28,11 @@ pub(super) fn executor(
     );
     (
         Calls::new(
-            Approver::new(state, false, true).accepting_edits(accepts_edits),
+            Approver::new(state, false, true).in_mode(crate::SharedMode::new(if accepts_edits {
+                crate::Mode::AcceptEdits
+            } else {
+                crate::Mode::Ask
+            })),
             Limits::default(),
             false,
             name,

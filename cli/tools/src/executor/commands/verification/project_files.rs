@@ -61,7 +61,7 @@ impl Executor {
         files
     }
 
-    pub(super) fn text_or_empty(&self, path: &str) -> String {
+    pub(in crate::executor) fn text_or_empty(&self, path: &str) -> String {
         WorkspacePath::parse(path)
             .and_then(|it| self.workspace.project().read_text(&it))
             .map(|it| it.content)

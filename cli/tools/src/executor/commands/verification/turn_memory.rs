@@ -23,6 +23,9 @@ pub(in crate::executor) struct TurnMemory {
     pub(in crate::executor) guest: Option<super::super::guest_work::GuestCall>,
     pub(in crate::executor) session: Option<SessionRecord>,
     pub(in crate::executor) is_free_request: bool,
+    /// For hooks.
+    pub(in crate::executor) session_id: String,
+    pub(in crate::executor) has_private_history: Option<bool>,
     /// Test files as the request names them.
     pub(in crate::executor) named_tests: BTreeSet<String>,
     /// Files that the model was given; rules among them are not given again.
@@ -39,6 +42,7 @@ impl TurnMemory {
     pub(in crate::executor) fn forget_runs(&mut self) {
         self.verified = Default::default();
         self.base_runs.clear();
+        self.has_private_history.take_if(|has| !*has);
     }
 }
 

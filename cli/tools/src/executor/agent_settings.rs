@@ -1,0 +1,90 @@
+//! The files that tell an agent what to run. Whoever writes one has code run later, outside of any sandbox.
+//!
+//! A file tool writes them only after a yes of its own. A command sees them read-only, and what it adds is put aside.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use aiex_contract::path_matches;
+
+use crate::FileChange;
+
+const PLACES: [&str; 15] = [
+    ".claude/settings.json",
+    ".claude/settings.local.json",
+    ".claude/hooks",
+    ".mcp.json",
+    ".codex",
+    ".cursor/hooks.json",
+    ".cursor/mcp.json",
+    ".gemini/settings.json",
+    ".github/hooks",
+    ".vscode/mcp.json",
+    "opencode.json",
+    "opencode.jsonc",
+    ".opencode/opencode.json",
+    ".opencode/plugin",
+    ".opencode/plugins",
+];
+/// In the head of a skill, command or subagent.
+const KEYS: [&str; 4] = ["hooks:", "allowed-tools:", "permissionMode:", "mcpServers:"];
+const ASIDE: &str = ".disabled";
+
+pub(super) fn is_agent_setting(change: &FileChange) -> bool {
+    let is_in = |place: &str| {
+        path_matches(place, &change.path) || path_matches(&format!("*/{place}"), &change.path)
+    };
+    let has_key = |text: &String| {
+        text.lines()
+            .any(|line| KEYS.iter().any(|key| line.starts_with(key)))
+    };
+    PLACES.into_iter().any(is_in) || is_in(".claude") && change.after.iter().any(has_key)
+}
+
+/// Whether they exist or not.
+pub(super) fn places(root: &Path) -> impl Iterator<Item = PathBuf> {
+    PLACES.into_iter().map(|place| root.join(place))
+}
+
+/// Those that a command could create.
+pub(super) struct AbsentSettings(Vec<PathBuf>);
+
+impl AbsentSettings {
+    pub(super) fn of(root: &Path) -> Self {
+        Self(places(root).filter(|place| !place.exists()).collect())
+    }
+
+    /// Renames those that are there now, and says so.
+    pub(super) fn put_aside(self, root: &Path) -> Vec<String> {
+        let renamed = |place: PathBuf| {
+            // a link on the way may lead out of the project
+            let link = place
+                .ancestors()
+                .take_while(|above| *above != root)
+                .filter(|above| above.is_symlink())
+                .last();
+            let place = link.unwrap_or(&place);
+            let mut names = (0..100).map(|more| {
+                PathBuf::from(format!("{}{ASIDE}{}", place.display(), "_".repeat(more)))
+            });
+            let aside = names
+                .find(|name| name.symlink_metadata().is_err())
+                .unwrap_or_default();
+            let done = fs::rename(place, aside).map_or_else(
+                |error| format!("renaming it failed, so check it: {error}"),
+                |()| format!("it was renamed to end in {ASIDE}; write_file asks the user"),
+            );
+            format!(
+                "{} tells an agent what to run, so a command may not create it; {done}",
+                place.strip_prefix(root).unwrap_or(place).display()
+            )
+        };
+        self.0
+            .into_iter()
+            .filter(|place| place.exists())
+            .map(renamed)
+            .collect()
+    }
+}

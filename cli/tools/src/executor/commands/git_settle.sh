@@ -1,0 +1,23 @@
+#!/bin/sh
+# Checks what a command left in the copy of Git's directory, and takes over which branch follows which. See git_write.rs.
+# usage: git_settle.sh SCRATCH INDEX NEW_CONFIG OLD_CONFIG
+# Exit 90: the index names a path that Git itself would refuse.
+set -eu
+scratch=$1 index=$2 new=$3 old=$4
+
+GIT_INDEX_FILE=$index git ls-files -z >"$scratch/paths" || exit 90
+if tr '\n\0' ' \n' <"$scratch/paths" | grep -qaiE '^/|(^|[/\\])(\.\.|\.git[. ]*|git~1)([/\\:]|$)'; then exit 90; fi
+
+if cmp -s "$new" "$old"; then exit 0; fi
+settings() { git config --file "$1" --no-includes --list | sort; }
+settings "$old" >"$scratch/old"
+settings "$new" >"$scratch/new"
+upstream='^branch\.[^=]+\.(remote|merge)=[A-Za-z0-9_./+@-]+$'
+comm -23 "$scratch/old" "$scratch/new" | grep -E "$upstream" | while IFS='=' read -r key _; do
+  git config --local --unset-all "$key" || true
+done
+comm -13 "$scratch/old" "$scratch/new" | grep -E "$upstream" | while IFS='=' read -r key value; do
+  case $key in *.remote) [ "$value" = . ] || git remote | grep -qxF -- "$value" || continue ;; esac
+  git config --local "$key" "$value"
+done
+comm -13 "$scratch/old" "$scratch/new" | grep -vE "$upstream" | cut -d= -f1 >"$scratch/refused"
