@@ -53,6 +53,7 @@ fn postgresql_says_what_each_migration_does_on_every_elixir() -> Result<()> {
             "alter table items alter amount type bigint",
             "it rewrites items",
         ),
+        ("alter table orders add data json", "data has the type json"),
         ("alter table items alter name type text", ""),
         (
             "alter table orders add a integer; select * from items",
@@ -129,6 +130,56 @@ fn a_column_that_needs_an_empty_table_fails_the_turn() -> Result<()> {
         events.contains("it fails if items has a row") && events.contains("3× select 7"),
         "{events}"
     );
+    Ok(())
+}
+
+#[test]
+fn rows_tell_what_always_fails_from_what_their_values_cause() -> Result<()> {
+    let (world, _postgres) = shop(Vec::new())?;
+    let added = "alter table items add a integer";
+    for (sql, code, expected) in [
+        (
+            format!("{added}; alter table items add constraint has check (a is not null)"),
+            6,
+            "it fails if items has a row",
+        ),
+        (
+            format!("{added}; update items set a = 1; alter table items alter a set not null"),
+            0,
+            "0 errors",
+        ),
+        (
+            format!(
+                "{added}; update items set a = 1 where name = 'b'; alter table items alter a set not null"
+            ),
+            0,
+            "perhaps only for their values",
+        ),
+        (
+            "create unique index names on items (name)".to_owned(),
+            0,
+            "is duplicated",
+        ),
+        (
+            "alter table items alter note set not null".to_owned(),
+            0,
+            "contains null values",
+        ),
+        ("select * from nothing".to_owned(), 6, "a migration fails"),
+    ] {
+        let (path, text) = migration(2, &sql);
+        world.write(&path, text)?;
+        let ran = world.run(&["verify", "changes", "--json"])?;
+        let said = ran.expect(code)?;
+        ensure!(
+            said.contains(expected) && said.contains("rows in 2 of 2 tables"),
+            "{sql}: {said}"
+        );
+        ensure!(
+            said.contains("made-up rows of") == (code == 0 && expected != "0 errors"),
+            "{sql}: {said}"
+        );
+    }
     Ok(())
 }
 

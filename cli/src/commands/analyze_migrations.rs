@@ -49,9 +49,9 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
         }
     };
     output.either(&found, |theme| {
-        let lines = String::from_iter(found.lines().into_iter().map(|it| it + "\n"));
+        let lines = String::from_iter(found.short_lines().into_iter().map(|it| it + "\n"));
         format!(
-            "{}{}\nEach was judged as a deploy of its own. Rollbacks were not tried.",
+            "{}{}\nEach was judged as a deploy of its own. Rollbacks were not tried.\nFor statements and advice: aiex verify changes FILE, or --json",
             printable(&lines),
             theme.strong(&found.summary())
         )

@@ -3,16 +3,17 @@
 mod hazard;
 mod judge;
 mod observation;
+mod raised;
 
 use aiex_contract::StepStatus;
 use aiex_contract::{MIGRATIONS_STEP, Obstacle, VerdictStep};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::{step, tally::counted, unchecked_step};
 pub use hazard::Hazard;
 pub use judge::{RehearsalInputs, judge};
 
-const NOT_COVERED: &str = "duration and existing data were not checked";
+const NOT_COVERED: &str = "duration and your real data were not checked";
 
 /// How a migration came to be rehearsed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,6 +69,15 @@ pub struct RehearsedMigration {
 pub struct Rehearsal {
     pub migrations: Vec<RehearsedMigration>,
     pub findings: Vec<MigrationFinding>,
+    /// How many there were before the change; for a history, before its last migration.
+    pub tables: usize,
+    pub tables_without_rows: Vec<TableWithoutRows>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TableWithoutRows {
+    pub table: String,
+    pub cause: String,
 }
 
 /// By Ecto's rule for names; whether a repo runs it, only the VM knows.
@@ -100,6 +110,18 @@ impl Rehearsal {
             || is_strict && self.count(MigrationLevel::Warning) > 0
     }
 
+    /// It raises or hangs on an empty database too, so the tests could not be set up.
+    pub fn stops_any_database(&self) -> bool {
+        let is_stopped = |path: &str| {
+            self.migrations
+                .iter()
+                .any(|migration| migration.path == path && !migration.ran)
+        };
+        self.findings
+            .iter()
+            .any(|finding| finding.level == MigrationLevel::Error && is_stopped(&finding.path))
+    }
+
     pub fn is_whole(&self) -> bool {
         self.migrations.iter().all(|it| it.ran)
     }
@@ -118,8 +140,10 @@ impl Rehearsal {
         let [errors, warnings] = [MigrationLevel::Error, MigrationLevel::Warning]
             .map(|it| counted(self.count(it), it.name()));
         format!(
-            "{errors}, {warnings}; {part}{} ran on empty tables, so {NOT_COVERED}",
-            counted(self.migrations.len(), "migration")
+            "{errors}, {warnings}; {part}{} ran with made-up rows in {} of {}; {NOT_COVERED}",
+            counted(self.migrations.len(), "migration"),
+            self.tables - self.tables_without_rows.len(),
+            counted(self.tables, "table")
         )
     }
 
@@ -147,20 +171,45 @@ impl Rehearsal {
                 continue;
             }
             lines.extend(it.statement.iter().map(|sql| format!("  {sql}")));
-            if let (Some(hazard), Some(table)) = (it.hazard, &it.table)
-                && !advised.contains(&(hazard, table))
-            {
-                if advised.iter().all(|it| it.0 != hazard) {
-                    lines.push(format!("  instead: {}", hazard.advice()));
-                }
-                advised.push((hazard, table));
-                lines.push(format!(
+            if let Some(advice) = it.advice.filter(|advice| !advised.contains(advice)) {
+                advised.push(advice);
+                lines.push(format!("  instead: {advice}"));
+            }
+            if let (Some(hazard), Some(table)) = (it.hazard, &it.table) {
+                let accepting = format!(
                     "  if the team accepts that, add the comment: # aiex:accept {} {table}",
                     hazard.name()
-                ));
+                );
+                if !lines.contains(&accepting) {
+                    lines.push(accepting);
+                }
             }
         }
         lines
+    }
+
+    /// For a history: one for each migration with findings, the newest first. It has the gravest, and counts the others.
+    pub fn short_lines(&self) -> Vec<String> {
+        let line = |migration: &RehearsedMigration| {
+            let findings = Vec::from_iter(
+                self.findings
+                    .iter()
+                    .filter(|finding| finding.path == migration.path),
+            );
+            let gravest = findings.iter().min_by_key(|finding| finding.level)?;
+            let name = migration.path.rsplit('/').next().unwrap_or_default();
+            let more = if findings.len() > 1 {
+                format!(" (and {} more)", findings.len() - 1)
+            } else {
+                String::new()
+            };
+            Some(format!(
+                "{}: {name}: {}{more}",
+                gravest.level.name(),
+                gravest.message
+            ))
+        };
+        self.migrations.iter().rev().filter_map(line).collect()
     }
 
     pub fn into_step(self, is_strict: bool, duration_ms: u64) -> VerdictStep {

@@ -16,6 +16,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("project_vm/evaluation.exs"),
     include_str!("project_vm/evaluation_text.exs"),
     include_str!("project_vm/scratch_database.exs"),
+    include_str!("project_vm/made_up_rows.exs"),
     include_str!("project_vm/migration_observer.exs"),
     include_str!("project_vm/migrations.exs"),
     include_str!("project_vm/needs.exs"),

@@ -13,6 +13,10 @@ pub enum Hazard {
     Backfill,
     Scan,
     Removal,
+    ExistingData,
+    DropIndex,
+    Json,
+    EnumValue,
 }
 
 impl Hazard {
@@ -40,13 +44,30 @@ impl Hazard {
             Self::Backfill => "backfill",
             Self::Scan => "scan",
             Self::Removal => "removal",
+            Self::ExistingData => "existing_data",
+            Self::DropIndex => "drop_index",
+            Self::Json => "json",
+            Self::EnumValue => "enum_value",
         }
     }
 
-    pub(super) const fn advice(self) -> &'static str {
+    pub(super) fn advice(self, sql: &str) -> &'static str {
         match self {
+            Self::Rewrite if sql.to_uppercase().contains(" TYPE ") => {
+                "add a column of the new type, write to both, fill it in batches, then switch the code to it"
+            }
+            Self::ExistingData => {
+                "check whether production has such a row; if so, correct it first, in a migration of its own"
+            }
+            Self::DropIndex => {
+                "drop it with `concurrently: true`, in a migration of its own with `@disable_ddl_transaction true` and `@disable_migration_lock true`"
+            }
+            Self::Json => "use `:jsonb`, or `:map`",
+            Self::EnumValue => {
+                "add the new value, deploy a release that knows both, change the rows, and remove the old value last"
+            }
             Self::EmptyTable => {
-                "give the column a constant default; or allow NULL, fill it, and set NOT NULL in a later migration"
+                "give the column a constant default; or add it without the constraint, fill it, and add that in a later migration"
             }
             Self::Rewrite => {
                 "add a column without a default, set the default in a second statement, fill it in batches, then switch the code to it"
@@ -58,7 +79,7 @@ impl Hazard {
                 "add it with `validate: false`, and run ALTER TABLE … VALIDATE CONSTRAINT in another migration"
             }
             Self::NotNull => {
-                "add a check for IS NOT NULL with `validate: false`; in another migration validate it, then execute SET NOT NULL (no scan since PostgreSQL 12)"
+                "fill each NULL, and add a check for IS NOT NULL with `validate: false`; in another migration validate it, then execute SET NOT NULL (no scan since PostgreSQL 12)"
             }
             Self::Backfill => {
                 "change data in batches, in a migration of its own with `@disable_ddl_transaction true`"
@@ -75,7 +96,8 @@ impl Hazard {
     /// What `excellent_migrations` calls it.
     const fn linter_names(self) -> &'static [&'static str] {
         match self {
-            Self::EmptyTable => &[],
+            Self::EmptyTable | Self::ExistingData | Self::DropIndex | Self::EnumValue => &[],
+            Self::Json => &["json_column_added"],
             Self::Rewrite => &[
                 "column_type_changed",
                 "column_added_with_default",

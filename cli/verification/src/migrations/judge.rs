@@ -9,11 +9,14 @@ use super::{
     Hazard, MigrationChange, MigrationFinding, MigrationLevel as Level, ObservedStatement,
     Rehearsal, RehearsedMigration,
     hazard::first_word,
-    observation::{CatalogRelation, ChangedRelations, RehearsalEvent},
+    observation::{CatalogRelation, ChangedRelations, MadeUpRows, RehearsalEvent, Transaction},
 };
 
+mod removals;
+mod rows;
+
 const TEXT_CHARS_MAX: usize = 400;
-/// Statements that fill no column.
+/// Statements that neither read nor write rows by their values.
 const DEFINITIONS: [&str; 5] = ["ALTER", "CREATE", "DROP", "COMMENT", "SET"];
 
 /// What the events are judged with. Paths are relative to the workspace.
@@ -33,6 +36,11 @@ struct MigrationJudge<'i> {
     path: String,
     relations: BTreeMap<u32, CatalogRelation>,
     deploy: Deploy,
+    rows: MadeUpRows,
+    /// How many migrations and findings there were when the attempt began.
+    attempt: (usize, usize),
+    /// Of attempts that were taken back, each with its error.
+    raised_on_rows: Vec<(String, MigrationFinding)>,
 }
 
 /// Of migrations that reach production together: all new ones, or a single older one.
@@ -40,10 +48,11 @@ struct MigrationJudge<'i> {
 struct Deploy {
     is_new: bool,
     created: BTreeSet<u32>,
-    /// Tables whose rows may all have been deleted.
-    emptied: BTreeSet<u32>,
-    /// New columns that are NULL in every row.
-    unfilled: BTreeSet<(u32, u16)>,
+    /// The tables as they were when it began.
+    before: BTreeMap<u32, CatalogRelation>,
+    /// Tables whose rows a statement read or wrote, the latest last.
+    with_data_statement: Vec<u32>,
+    statements: Vec<String>,
     /// A table as it was before a statement took its name or a column, with the migration and that statement.
     reduced: Vec<(CatalogRelation, String, String)>,
 }
@@ -57,11 +66,14 @@ pub fn judge(events: &str, inputs: &RehearsalInputs<'_>) -> serde_json::Result<R
         path: String::new(),
         relations: BTreeMap::new(),
         deploy: Deploy::default(),
+        rows: MadeUpRows::default(),
+        attempt: (0, 0),
+        raised_on_rows: Vec::new(),
     };
     for event in serde_json::Deserializer::from_str(events).into_iter() {
         judge.take(event?);
     }
-    judge.end_deploy();
+    judge.end_database();
     let named = BTreeSet::from_iter(judge.found.migrations.iter().map(|it| it.path.clone()));
     for (path, change) in inputs.wanted {
         judge.path.clone_from(path);
@@ -84,27 +96,33 @@ pub fn judge(events: &str, inputs: &RehearsalInputs<'_>) -> serde_json::Result<R
 impl MigrationJudge<'_> {
     fn take(&mut self, event: RehearsalEvent) {
         match event {
-            RehearsalEvent::Database(_) => {
-                self.end_deploy();
-                self.relations.clear();
-            }
+            RehearsalEvent::Database(_) => self.end_database(),
+            RehearsalEvent::Attempt(_) => self.attempt = (self.found.migrations.len(), self.found.findings.len()),
+            RehearsalEvent::Rows(rows) => self.rows = rows,
+            RehearsalEvent::TakenBack(raised) => self.take_back(raised.as_ref()),
             RehearsalEvent::Migration(path) => self.begin(&path),
-            RehearsalEvent::Before(tables) => drop(self.update(tables)),
-            RehearsalEvent::Statement {
-                sql,
-                in_transaction,
-                tables,
-            } => self.statement(sql, in_transaction, tables),
-            RehearsalEvent::Ran(_) => self
-                .found
-                .migrations
-                .last_mut()
-                .into_iter()
-                .for_each(|it| it.ran = true),
-            RehearsalEvent::Raised(why) => self.tell(
-                Level::Error,
-                &format!("it raises: {}", why.trim_start_matches("** ")),
-            ),
+            RehearsalEvent::Before(tables) => {
+                self.update(tables);
+                if self.deploy.statements.is_empty() {
+                    self.deploy.before.clone_from(&self.relations);
+                }
+            }
+            RehearsalEvent::Statement { sql, transaction, tables } => self.statement(sql, transaction, tables),
+            RehearsalEvent::Ran(tables) => {
+                self.update(tables);
+                if let Some(migration) = self.found.migrations.last_mut() {
+                    migration.ran = true;
+                }
+            }
+            RehearsalEvent::Blocked(sql) => self.found.findings.push(MigrationFinding {
+                statement: Some(one_line(&sql)),
+                advice: Some("set `@disable_migration_lock true`, or `migration_lock: :pg_advisory_lock` for the repo; use one connection for the work on a table"),
+                ..self.finding(Level::Error, "it never ends: it waits for a lock of the deploy itself, such as Ecto's migration lock")
+            }),
+            RehearsalEvent::Raised(why) => {
+                self.forget_raised(&why);
+                self.tell(Level::Error, &format!("it raises: {}", why.trim_start_matches("** ")));
+            }
             RehearsalEvent::RaisedWithoutDump(why) => self.tell(
                 Level::Warning,
                 &format!("without the structure file, the history raises: {why}"),
@@ -117,6 +135,7 @@ impl MigrationJudge<'_> {
                 self.tell(Level::Note, &format!("its rollback {what}"));
             }
             RehearsalEvent::Skipped(why) | RehearsalEvent::NotObserved(why) => {
+                self.forget_raised(&why);
                 self.tell(Level::NotObserved, &why);
             }
         }
@@ -130,8 +149,6 @@ impl MigrationJudge<'_> {
         if !(is_new && self.deploy.is_new) {
             self.end_deploy();
         }
-        // a migration may fill a column in a way that shows no statement on empty tables
-        self.deploy.unfilled.clear();
         (self.deploy.is_new, self.path) = (is_new, path.clone());
         self.found.migrations.push(RehearsedMigration {
             path,
@@ -157,32 +174,25 @@ impl MigrationJudge<'_> {
             .map(|it| it.1)
     }
 
-    fn statement(&mut self, sql: String, in_transaction: bool, tables: ChangedRelations) {
-        let (verb, before, mut seen) = (
-            first_word(&sql),
-            self.update(tables),
-            ObservedStatement::default(),
-        );
+    fn statement(&mut self, sql: String, transaction: Transaction, tables: ChangedRelations) {
+        let before = self.update(tables);
+        let is_definition = DEFINITIONS.contains(&&*first_word(&sql));
+        let mut seen = ObservedStatement::default();
         self.deploy
             .created
             .extend(before.iter().filter(|it| it.1.is_none()).map(|it| it.0));
-        if !DEFINITIONS.contains(&&*verb) {
-            self.deploy.unfilled.clear();
-        }
-        if !in_transaction && verb == "DELETE" {
-            // no lock tells which table it was
-            self.deploy.emptied.extend(
-                self.relations
-                    .iter()
-                    .filter(|it| sql.contains(&it.1.name))
-                    .map(|it| it.0),
-            );
-        }
+        self.deploy.statements.push(sql.clone());
         for (oid, was) in before {
+            let now = self.relations.get(&oid).cloned();
+            if let Some(now) = &now {
+                self.json_columns(was.as_ref(), now, &sql);
+            }
+            if !is_definition {
+                self.deploy.with_data_statement.push(oid);
+            }
             let Some(was) = was.filter(|_| !self.deploy.created.contains(&oid)) else {
                 continue;
             };
-            let now = self.relations.get(&oid).cloned();
             if now.as_ref().is_none_or(|now| {
                 now.shown() != was.shown() || was.columns.iter().any(|it| !now.has_column(&it.name))
             }) {
@@ -190,34 +200,11 @@ impl MigrationJudge<'_> {
                     .reduced
                     .push((was.clone(), self.path.clone(), sql.clone()));
             }
-            let Some(now) = now else { continue };
-            if verb == "TRUNCATE" && now.file != was.file || verb == "DELETE" && in_transaction {
-                self.deploy.emptied.insert(oid);
-            }
-            let is_reported = self.required_columns(oid, &was, &now, &sql) || verb == "TRUNCATE";
-            if now.file != was.file {
-                seen.rewritten.push(now.shown());
-                if !is_reported {
-                    self.warn(
-                        Hazard::Rewrite,
-                        &now,
-                        &sql,
-                        &format!(
-                            "it rewrites {} while AccessExclusiveLock blocks its reads and writes",
-                            now.shown()
-                        ),
-                    );
-                }
-            } else if in_transaction
-                && (now.scans > was.scans || verb == "ALTER" && now.index_scans > was.index_scans)
-            {
-                seen.scanned.push(now.shown());
-                if !is_reported {
-                    self.scan(&now, &sql);
-                }
+            if let Some(now) = now {
+                self.existing_table(&was, &now, &sql, transaction, &mut seen);
             }
         }
-        seen.locks = in_transaction.then(|| {
+        seen.locks = (transaction != Transaction::None).then(|| {
             self.existing()
                 .flat_map(|it| it.locks.iter().map(|mode| (it.shown(), mode.clone())))
                 .collect()
@@ -227,10 +214,72 @@ impl MigrationJudge<'_> {
         }
     }
 
+    fn existing_table(
+        &mut self,
+        was: &CatalogRelation,
+        now: &CatalogRelation,
+        sql: &str,
+        transaction: Transaction,
+        seen: &mut ObservedStatement,
+    ) {
+        let (verb, name) = (first_word(sql), now.shown());
+        if transaction != Transaction::None {
+            self.name_if_without_rows(&name);
+        }
+        if now.file != was.file {
+            seen.rewritten.push(name.clone());
+            if verb != "TRUNCATE" {
+                self.warn(
+                    Hazard::Rewrite,
+                    now,
+                    sql,
+                    &format!(
+                        "it rewrites {name} while AccessExclusiveLock blocks its reads and writes"
+                    ),
+                );
+            }
+        } else if transaction != Transaction::None
+            && (now.scans > was.scans || verb == "ALTER" && now.index_scans > was.index_scans)
+        {
+            seen.scanned.push(name);
+            self.scan(now, sql, transaction);
+        } else if let Some(lock) = now
+            .blocking_lock()
+            .filter(|_| verb == "DROP" && now.indexes < was.indexes)
+        {
+            self.warn(
+                Hazard::DropIndex,
+                now,
+                sql,
+                &format!("it drops an index, and waits for all running queries while {lock}"),
+            );
+        }
+    }
+
+    fn json_columns(&mut self, was: Option<&CatalogRelation>, now: &CatalogRelation, sql: &str) {
+        let was_json = |number| {
+            was.and_then(|was| was.column(number))
+                .is_some_and(|column| column.is_json)
+        };
+        for column in now
+            .columns
+            .iter()
+            .filter(|column| column.is_json && !now.is_view && !was_json(column.number))
+        {
+            let message = format!(
+                "{} has the type json, so SELECT DISTINCT on {} fails",
+                column.name,
+                now.shown()
+            );
+            self.warn(Hazard::Json, now, sql, &message);
+        }
+    }
+
     /// Locks last until the commit, so those of earlier statements and of other tables count.
-    fn scan(&mut self, table: &CatalogRelation, sql: &str) {
+    fn scan(&mut self, table: &CatalogRelation, sql: &str, transaction: Transaction) {
         let mut locks = Vec::from_iter(self.existing().filter_map(CatalogRelation::blocking_lock));
         if locks.is_empty()
+            && transaction == Transaction::Shared
             && ["UPDATE", "DELETE"].contains(&&*first_word(sql))
             && table.locks.iter().any(|it| it == "RowExclusiveLock")
         {
@@ -246,99 +295,15 @@ impl MigrationJudge<'_> {
         }
     }
 
-    /// True when the statement makes a column `NOT NULL` that has no values.
-    fn required_columns(
-        &mut self,
-        oid: u32,
-        was: &CatalogRelation,
-        now: &CatalogRelation,
-        sql: &str,
-    ) -> bool {
-        let unfilled = &mut self.deploy.unfilled;
-        if now.file != was.file {
-            unfilled.retain(|it| it.0 != oid);
-        }
-        let added = now
-            .columns
-            .iter()
-            .filter(|it| !it.has_default && was.columns.iter().all(|old| old.number != it.number));
-        unfilled.extend(added.map(|it| (oid, it.number)));
-        let required = now
-            .columns
-            .iter()
-            .filter(|it| it.is_required && unfilled.remove(&(oid, it.number)));
-        let names = Vec::from_iter(required.map(|it| &*it.name)).join(", ");
-        // a DO block or a function may have filled it in between
-        let may_be_filled = first_word(sql) != "ALTER"
-            && (now.locks.is_empty() || now.locks.iter().any(|it| it == "RowExclusiveLock"));
-        if may_be_filled {
-            unfilled.clear();
-        }
-        if names.is_empty() || may_be_filled {
-            return false;
-        }
-        let level = if self.deploy.emptied.contains(&oid) {
-            Level::Warning
-        } else {
-            Level::Error
-        };
-        self.report(
-            level,
-            Hazard::EmptyTable,
-            now,
-            sql,
-            &format!(
-                "it fails if {} has a row: NOT NULL without a default on {names}",
-                now.shown()
-            ),
-        );
-        true
-    }
-
-    /// A view or a new column may have taken a name's place by now.
-    fn end_deploy(&mut self) {
-        let (deploy, mut told) = (std::mem::take(&mut self.deploy), BTreeSet::new());
-        let selected = std::cell::LazyCell::new(self.inputs.selected_before);
-        // the last statement that saw a column has removed it
-        for (was, path, sql) in deploy.reduced.into_iter().rev() {
-            let now = self
-                .relations
-                .values()
-                .find(|it| it.schema == was.schema && it.name == was.name);
-            let gone = Vec::from_iter(was.columns.iter().map(|it| &*it.name).filter(|name| {
-                now.is_none_or(|it| !it.has_column(name))
-                    && told.insert((was.shown(), (*name).to_owned()))
-            }));
-            if gone.is_empty() {
-                continue;
-            }
-            let what = match now {
-                Some(_) => format!(
-                    "it removes or renames {} of {}",
-                    gone.join(", "),
-                    was.shown()
-                ),
-                None => format!("it removes or renames {}", was.shown()),
-            };
-            self.path = path;
-            let is_old = matches!(
-                self.inputs.wanted.get(&self.path),
-                None | Some(MigrationChange::Unchanged)
-            );
-            let (level, who) = match (!is_old).then(|| selected.as_ref().map(|it| readers(it, &was, &gone))) {
-                None => (Level::Note, "the release before it was not looked at".to_owned()),
-                Some(None) => (Level::Warning, "whether the running release selects it is unknown, as the project does not compile without the change".to_owned()),
-                Some(Some(it)) if it.is_empty() => (Level::Note, "no schema selected it before the change; queries without a schema were not checked".to_owned()),
-                Some(Some(it)) => (Level::Warning, format!("the running release still selects it in {it}, and breaks during the deploy")),
-            };
-            self.report(
-                level,
-                Hazard::Removal,
-                &was,
-                &sql,
-                &format!("{what}; {who}"),
-            );
-        }
+    fn end_database(&mut self) {
+        self.end_deploy();
+        self.relations.clear();
+        self.found
+            .findings
+            .extend(self.raised_on_rows.drain(..).map(|(_, finding)| finding));
+        let rows = std::mem::take(&mut self.rows);
+        self.found.tables += rows.tables;
+        self.found.tables_without_rows.extend(rows.without_rows);
     }
 
     fn warn(&mut self, hazard: Hazard, table: &CatalogRelation, sql: &str, message: &str) {
@@ -357,8 +322,8 @@ impl MigrationJudge<'_> {
         let finding = MigrationFinding {
             hazard: Some(hazard),
             table: Some(table.shown()),
-            statement: Some(one_line(sql)),
-            advice: Some(hazard.advice()),
+            statement: (!sql.is_empty()).then(|| one_line(sql)),
+            advice: Some(hazard.advice(sql)),
             ..self.finding(if is_accepted { Level::Accepted } else { level }, message)
         };
         if self.found.findings.last() != Some(&finding) {
@@ -381,24 +346,6 @@ impl MigrationJudge<'_> {
             advice: None,
         }
     }
-}
-
-/// The schemas that select one of the columns. One without a prefix can be queried with any.
-fn readers(selected: &str, table: &CatalogRelation, columns: &[&str]) -> String {
-    let mut modules = Vec::from_iter(selected.lines().filter_map(|line| {
-        match Vec::from_iter(line.split('\t'))[..] {
-            [module, prefix, name, column]
-                if name == table.name
-                    && ["", &table.schema].contains(&prefix)
-                    && columns.contains(&column) =>
-            {
-                Some(module)
-            }
-            _ => None,
-        }
-    }));
-    modules.dedup();
-    modules.join(", ")
 }
 
 fn one_line(text: &str) -> String {

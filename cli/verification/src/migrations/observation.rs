@@ -15,25 +15,68 @@ const BLOCKING: [&str; 4] = [
 /// By OID; `None` for one that was dropped.
 pub(super) type ChangedRelations = BTreeMap<u32, Option<CatalogRelation>>;
 
-/// All but the first two are about the last migration that was named.
+/// All from `Before` on are about the last migration that was named.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum RehearsalEvent {
     Database(serde::de::IgnoredAny),
+    /// What follows may be taken back.
+    Attempt(serde::de::IgnoredAny),
+    Rows(MadeUpRows),
+    /// The attempt's migrations run again, on simpler rows or on none.
+    TakenBack(Option<RaisedOnRows>),
     Migration(String),
     Before(ChangedRelations),
     Statement {
         sql: String,
-        in_transaction: bool,
+        transaction: Transaction,
         tables: ChangedRelations,
     },
-    Ran(serde::de::IgnoredAny),
+    Ran(ChangedRelations),
+    /// With the statement that waited.
+    Blocked(String),
     Raised(String),
     RaisedWithoutDump(String),
     Refused(String),
     Rollback(String),
     Skipped(String),
     NotObserved(String),
+}
+
+/// That of a statement.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Transaction {
+    Shared,
+    /// The migration has none, and the observer gave the statement one.
+    Own,
+    /// Its locks and scans cannot be seen.
+    None,
+}
+
+#[derive(Debug, Clone, Default, Deserialize)]
+pub(super) struct MadeUpRows {
+    pub(super) tables: usize,
+    pub(super) without_rows: Vec<super::TableWithoutRows>,
+}
+
+#[derive(Debug, Clone, Deserialize)]
+pub(super) struct RaisedOnRows {
+    pub(super) error: String,
+    /// The statement that failed, if one did, and its SQLSTATE.
+    pub(super) sql: Option<String>,
+    pub(super) code: Option<String>,
+    /// An exception that no value of a row would have avoided, such as a misspelt field.
+    pub(super) is_about_code: bool,
+    pub(super) rows: RowKind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum RowKind {
+    /// With NULLs, duplicates, long texts and negative numbers.
+    Mixed,
+    Plain,
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -45,6 +88,7 @@ pub(super) struct CatalogRelation {
     pub(super) file: u32,
     pub(super) scans: u64,
     pub(super) index_scans: u64,
+    pub(super) indexes: u32,
     pub(super) locks: Vec<String>,
     pub(super) columns: Vec<CatalogColumn>,
 }
@@ -53,8 +97,10 @@ pub(super) struct CatalogRelation {
 pub(super) struct CatalogColumn {
     pub(super) number: u16,
     pub(super) name: String,
-    pub(super) is_required: bool,
-    pub(super) has_default: bool,
+    /// PostgreSQL's `json`, not `jsonb`.
+    pub(super) is_json: bool,
+    /// Of its type, if that is an enum.
+    pub(super) labels: Vec<String>,
 }
 
 impl CatalogRelation {
@@ -78,6 +124,10 @@ impl CatalogRelation {
             "writes"
         };
         Some(format!("{mode} blocks {what} on {}", self.shown()))
+    }
+
+    pub(super) fn column(&self, number: u16) -> Option<&CatalogColumn> {
+        self.columns.iter().find(|column| column.number == number)
     }
 
     pub(super) fn has_column(&self, name: &str) -> bool {

@@ -18,11 +18,12 @@ defmodule Aiex.Hooks do
     end)
   end
 
-  def install do
-    for {module, functions} <- @hooked, not :erlang.module_loaded(original(module)) do
+  # `target` gets the calls of these functions, and passes them on to `original/1`.
+  def install(hooked \\ @hooked, target \\ Aiex.Suite) do
+    for {module, functions} <- hooked, not :erlang.module_loaded(original(module)) do
       {_, beam, _} = :code.get_object_code(module)
       {:module, _} = :code.load_binary(original(module), ~c"aiex", renamed(module, beam))
-      {:ok, _, code} = :compile.noenv_forms(forwarder(module, functions), [])
+      {:ok, _, code} = :compile.noenv_forms(forwarder(module, functions, target), [])
       :code.purge(module)
       {:module, _} = :code.load_binary(module, ~c"aiex", code)
     end
@@ -38,12 +39,12 @@ defmodule Aiex.Hooks do
     beam
   end
 
-  defp forwarder(module, hooked) do
+  defp forwarder(module, hooked, own) do
     exports = Keyword.delete(module.module_info(:exports), :module_info)
 
     functions =
       for {name, arity} = function <- exports do
-        target = if function in hooked, do: Aiex.Suite, else: original(module)
+        target = if function in hooked, do: own, else: original(module)
         arguments = for number <- 1..arity//1, do: {:var, 0, :"A#{number}"}
         call = {:call, 0, {:remote, 0, {:atom, 0, target}, {:atom, 0, name}}, arguments}
         {:function, 0, name, arity, [{:clause, 0, arguments, [], [call]}]}

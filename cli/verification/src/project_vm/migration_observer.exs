@@ -8,6 +8,10 @@ defmodule Aiex.MigrationObserver do
 
   @statements_max 2_000
   @differences_max 3
+  @lock_not_available "55P03"
+  # PostgreSQL takes the statement only outside of a transaction.
+  @refused_in_transaction ["25001", "2D000"]
+  @statements [execute_ddl: 4, query: 4, query!: 4]
   @own "n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'"
   @relations "pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace AND #{@own}"
   @held "WITH held AS (SELECT relation, mode FROM pg_locks WHERE pid = pg_backend_pid() AND relation >= 16384)"
@@ -15,12 +19,12 @@ defmodule Aiex.MigrationObserver do
   #{@held} SELECT c.oid || ' ' || json_build_object('schema', n.nspname, 'name', c.relname,
     'is_view', c.relkind IN ('v', 'm'), 'file', c.relfilenode::int8, 'scans', pg_stat_get_xact_numscans(c.oid),
     'index_scans', (SELECT coalesce(sum(pg_stat_get_xact_numscans(indexrelid)), 0) FROM pg_index WHERE indrelid = c.oid),
+    'indexes', (SELECT count(*) FROM pg_index WHERE indrelid = c.oid),
     'locks', array(SELECT mode FROM held WHERE relation = c.oid ORDER BY 1),
     'columns', array(
-      SELECT json_build_object('number', attnum, 'name', attname, 'is_required', attnotnull, 'has_default',
-        coalesce(pg_get_expr(adbin, adrelid), typdefault, 'NULL') !~ '^NULL(::|$)'
-          OR attnotnull AND row_to_json(a)::text ~ '"attidentity":"[ad]"|"atthasmissing":true')
-      FROM pg_attribute a JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+      SELECT json_build_object('number', attnum, 'name', attname, 'is_json', atttypid IN ('json'::regtype, 'json[]'::regtype),
+        'labels', array(SELECT enumlabel FROM pg_enum WHERE enumtypid IN (t.oid, t.typelem) ORDER BY 1))
+      FROM pg_attribute a JOIN pg_type t ON t.oid = atttypid
       WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum))::text
   FROM #{@relations} WHERE c.relkind IN ('r', 'p', 'v', 'm')
   """
@@ -76,19 +80,100 @@ defmodule Aiex.MigrationObserver do
 
   def tell(name, text), do: event(name, json(text))
 
+  def add_rows(repo, kind) do
+    :ets.insert(__MODULE__, rows: kind)
+    event(:rows, Aiex.MadeUpRows.add(repo, kind))
+  end
+
   def migrate(repo, version, module, options, rolls_back?) do
     in_transaction? = !module.__migration__()[:disable_ddl_transaction]
     before = rolls_back? && in_transaction? && query(repo, @schema)
-    :ets.insert(__MODULE__, module: module, direction: :up, statements: 0)
+    :ets.insert(__MODULE__, module: module, direction: :up, statements: 0, is_trial: false)
+
+    unless in_transaction?,
+      do: Aiex.Hooks.install(%{Ecto.Adapters.SQL => @statements}, Aiex.OwnTransactions)
 
     with :already_up <- Ecto.Migrator.up(repo, version, __MODULE__, options),
          do: raise("another migration has the version #{version}")
 
-    tell(:ran, "")
+    event(:ran, changes(repo, :all))
     if before, do: roll_back(repo, version, module, options, before)
+  end
 
-    unless in_transaction?,
-      do: tell(:not_observed, "its locks, scans and rollback, as it runs without a transaction")
+  # For a history, whose database stays empty: the rows and the migration are rolled back.
+  def try_on_rows(repo, version, module, options) do
+    unless module.__migration__()[:disable_ddl_transaction] do
+      tell(:attempt, "")
+      :ets.insert(__MODULE__, module: module, direction: :up, statements: 0, is_trial: true)
+      Ecto.Migrator.up(repo, version, __MODULE__, options)
+    end
+  catch
+    :tried -> event(:taken_back, "null")
+    kind, reason -> take_back(raised(kind, reason, __STACKTRACE__))
+  end
+
+  def raised(kind, reason, stack) do
+    reason = Exception.normalize(kind, reason, stack)
+    failed = for {_, sql} <- :ets.take(__MODULE__, :failed), do: sql
+
+    %{
+      error: Exception.format_banner(kind, reason, stack),
+      sql: List.first(failed),
+      code: code(reason),
+      is_blocked: code(reason) == @lock_not_available,
+      is_about_code: about_code?(reason)
+    }
+  end
+
+  def take_back(raised) do
+    texts = for key <- [:error, :sql, :code], text = raised[key], do: ~s("#{key}":#{json(text)})
+    flags = [~s("is_about_code":#{raised.is_about_code}), ~s("rows":"#{get(:rows)}")]
+    event(:taken_back, "{#{Enum.join(texts ++ flags, ",")}}")
+  end
+
+  defp code(%{postgres: %{pg_code: code}}), do: code
+  defp code(_reason), do: nil
+
+  # No value of a row would have avoided it.
+  defp about_code?(%KeyError{key: key}), do: is_atom(key)
+  defp about_code?(%UndefinedFunctionError{module: module}), do: module != nil
+  defp about_code?(%{__struct__: name}), do: name in [Ecto.QueryError, Ecto.MigrationError]
+  defp about_code?(_reason), do: false
+
+  # A statement of a migration without a transaction gets one of its own, where its locks can be seen.
+  def alone(statement) do
+    repo = Process.get(__MODULE__) == true && get(:repo)
+
+    if repo && !repo.in_transaction?() do
+      with {:error, :refused} <- in_own_transaction(repo, statement), do: statement.()
+    else
+      statement.()
+    end
+  end
+
+  defp in_own_transaction(repo, statement) do
+    run = fn ->
+      Process.put(__MODULE__, :alone)
+      event(:before, changes(repo, :all))
+
+      case statement.() do
+        {:error, error} = failed when is_exception(error) -> throw({:failed, failed})
+        result -> result
+      end
+    end
+
+    {:ok, result} = repo.transaction(run, timeout: :infinity)
+    result
+  rescue
+    error ->
+      if code(error) in @refused_in_transaction,
+        do: {:error, :refused},
+        else: reraise(error, __STACKTRACE__)
+  catch
+    {:failed, {:error, error} = failed} ->
+      if code(error) in @refused_in_transaction, do: {:error, :refused}, else: failed
+  after
+    if Process.get(__MODULE__), do: Process.put(__MODULE__, true)
   end
 
   # In a transaction that is rolled back itself, as a scratch database does not contain roles.
@@ -121,6 +206,7 @@ defmodule Aiex.MigrationObserver do
   end
 
   def after_begin do
+    if get(:is_trial), do: add_rows(get(:repo), :plain)
     if get(:direction) == :up, do: begin()
     if defines?(:after_begin), do: call([:after_begin])
   end
@@ -129,6 +215,7 @@ defmodule Aiex.MigrationObserver do
     if defines?(:before_commit), do: call([:before_commit])
     Ecto.Migration.Runner.flush()
     Process.delete(__MODULE__)
+    if get(:is_trial), do: throw(:tried)
     if get(:direction) == :down, do: throw({:schema, query(get(:repo), @schema)})
   end
 
@@ -145,23 +232,37 @@ defmodule Aiex.MigrationObserver do
   end
 
   def seen(_event, _times, %{query: sql, result: result} = about, repo) do
-    if Process.get(__MODULE__) && match?({:ok, _}, result) && !about[:options][:schema_migration] do
-      if :ets.update_counter(__MODULE__, :statements, 1) > @statements_max,
-        do: raise("it has more than #{@statements_max} statements")
-
-      extent = if __migration__()[:disable_ddl_transaction], do: :all, else: :locked
+    if Process.get(__MODULE__) && !about[:options][:schema_migration] &&
+         sql not in ["begin", "commit", "rollback"] do
       {shown, rest} = String.split_at(sql, 4_000)
-      sql = json(if rest == "", do: shown, else: shown <> "…")
+      sql = if rest == "", do: shown, else: shown <> "…"
 
-      event(
-        :statement,
-        ~s({"sql":#{sql},"in_transaction":#{extent == :locked},"tables":#{changes(repo, extent)}})
-      )
+      case result do
+        {:ok, _} -> ran(repo, sql)
+        _ -> :ets.insert(__MODULE__, failed: sql)
+      end
     end
   rescue
     error ->
       Process.delete(__MODULE__)
       tell(:not_observed, "its later statements: " <> Exception.message(error))
+  end
+
+  defp ran(repo, sql) do
+    :ets.delete(__MODULE__, :failed)
+
+    if :ets.update_counter(__MODULE__, :statements, 1) > @statements_max,
+      do: raise("it has more than #{@statements_max} statements")
+
+    transaction =
+      cond do
+        Process.get(__MODULE__) == :alone -> :own
+        __migration__()[:disable_ddl_transaction] -> :none
+        true -> :shared
+      end
+
+    tables = changes(repo, if(transaction == :none, do: :all, else: :locked))
+    event(:statement, ~s({"sql":#{json(sql)},"transaction":"#{transaction}","tables":#{tables}}))
   end
 
   # By OID, the tables that differ from the last look.
@@ -188,4 +289,22 @@ defmodule Aiex.MigrationObserver do
 
   defp defines?(name), do: function_exported?(get(:module), name, 0)
   defp get(key), do: :ets.lookup_element(__MODULE__, key, 2)
+end
+
+# Stands in front of `Ecto.Adapters.SQL`, which has no event before a statement.
+defmodule Aiex.OwnTransactions do
+  @moduledoc false
+
+  for name <- [:execute_ddl, :query, :query!] do
+    def unquote(name)(repo, first, second, options) do
+      run = fn ->
+        Aiex.Hooks.original(Ecto.Adapters.SQL).unquote(name)(repo, first, second, options)
+      end
+
+      # the observer's own questions have no event
+      if options[:telemetry_event] == nil and Keyword.has_key?(options, :telemetry_event),
+        do: run.(),
+        else: Aiex.MigrationObserver.alone(run)
+    end
+  end
 end

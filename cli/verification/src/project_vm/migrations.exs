@@ -6,6 +6,7 @@ defmodule Aiex.Migrations do
   @moduledoc false
   @compile {:no_warn_undefined, Ecto.Migrator}
   import Aiex.MigrationObserver, only: [tell: 2]
+  import Aiex.ScratchDatabase, only: [query: 2]
 
   # With their prefixes. Ash and Triplex run the second for each tenant.
   @directories [{"migrations", nil}, {"tenant_migrations", "tenant"}]
@@ -20,10 +21,15 @@ defmodule Aiex.Migrations do
       Code.put_compiler_option(:ignore_module_conflict, true)
       wanted = Map.new(fields, &field/1)
 
-      lines =
+      # before any repo is pointed to a scratch database
+      planned =
         for {_app, repo} = it <- Enum.sort(Aiex.TestDatabase.repos()),
             Aiex.TestDatabase.managed?(it) and Code.ensure_loaded?(Ecto.Migrator),
-            {name, json} <- rehearse(repo, files(repo, wanted), wanted, results),
+            do: {repo, repo.config()[:database]}
+
+      lines =
+        for {repo, database} <- planned,
+            {name, json} <- rehearse(repo, database, files(repo, wanted), wanted, results),
             do: [~s({"#{name}":), json, "}\n"]
 
       File.write!(Path.join(results, "migrations"), lines)
@@ -78,18 +84,18 @@ defmodule Aiex.Migrations do
         do: Map.put(file, :twin, Enum.find(alike, &(&1 != file)))
   end
 
-  defp rehearse(_repo, [], _wanted, _results), do: []
+  defp rehearse(_repo, _database, [], _wanted, _results), do: []
 
   # Without the structure file where that has the migrations already, or does not load.
-  defp rehearse(repo, files, wanted, results) do
+  defp rehearse(repo, database, files, wanted, results) do
     {:ok, _} = Application.ensure_all_started(:ecto_sql)
     Application.ensure_all_started(:postgrex)
     dump = dump(repo, wanted, results)
-    first = attempt(repo, files, dump)
+    first = attempt(repo, database, files, dump)
     count = &length(Keyword.get_values(&1, &2))
 
     if dump && count.(first, :skipped) > 0 && !first[:raised],
-      do: better(first, attempt(repo, files, nil), &count.(&1, :ran)),
+      do: better(first, attempt(repo, database, files, nil), &count.(&1, :ran)),
       else: first
   end
 
@@ -113,7 +119,7 @@ defmodule Aiex.Migrations do
     end
   end
 
-  defp attempt(repo, files, dump) do
+  defp attempt(repo, database, files, dump) do
     Aiex.MigrationObserver.collect(repo, fn ->
       try do
         if repo.__adapter__() != Ecto.Adapters.Postgres,
@@ -125,90 +131,149 @@ defmodule Aiex.Migrations do
         unless Aiex.TestDatabase.answers?(repo),
           do: raise("the database server accepts no connections")
 
-        {:ok, _, _} = Aiex.ScratchDatabase.with_repo(repo, dump, fn -> migrate(repo, files) end)
+        {earlier, open} = Enum.split_while(files, &(&1.role == nil))
+        texts = for file <- earlier, do: {file.version, file.prefix, File.read!(file.path)}
+        prefixes = Enum.uniq(for file <- files, do: file.prefix)
+        inputs = [texts, prefixes, dump && File.read!(dump) | versions()]
+
+        template =
+          if earlier != [] or dump, do: Aiex.ScratchDatabase.template({repo, database}, inputs)
+
+        start = {template, dump, fn -> prepare(repo, earlier, prefixes) end}
+        kinds = if hd(open).role == :history, do: [:none], else: [:mixed, :plain, :none]
+
+        Enum.find(kinds, fn rows ->
+          Aiex.ScratchDatabase.with_repo(repo, start, fn -> migrate(repo, open, rows) end) == :ok
+        end)
       rescue
         error -> skip(files, Exception.message(error))
       end
     end)
   end
 
-  defp migrate(repo, files) do
-    if Enum.any?(files, & &1.prefix),
-      do: Aiex.ScratchDatabase.query(repo, "CREATE SCHEMA IF NOT EXISTS tenant")
+  # The versions that the structure file has are noted in the database, so that its copies know them.
+  defp prepare(repo, earlier, prefixes) do
+    if "tenant" in prefixes, do: query(repo, "CREATE SCHEMA IF NOT EXISTS tenant")
 
     loaded =
-      for prefix <- Enum.uniq(Enum.map(files, & &1.prefix)),
+      for prefix <- prefixes,
           version <- Ecto.Migrator.migrated_versions(repo, prefix: prefix),
           into: MapSet.new(),
-          do: {prefix, version}
+          do: label(%{prefix: prefix, version: version})
 
-    {covered, open} = Enum.split_with(files, &({&1.prefix, &1.version} in loaded))
+    for file <- earlier, label(file) not in loaded do
+      with {:error, raised} <- apply_file(repo, file), do: raise(earlier_fails(file, raised))
+    end
+
+    query(repo, "CREATE SCHEMA IF NOT EXISTS aiex_rehearsal")
+    query(repo, "COMMENT ON SCHEMA aiex_rehearsal IS 'loaded: #{Enum.join(loaded, " ")}'")
+  end
+
+  defp label(file), do: "#{file.prefix}/#{file.version}"
+
+  defp earlier_fails(file, raised),
+    do:
+      "the earlier migration #{Path.basename(file.path)} fails on a new database: #{raised.error}"
+
+  # `:again` when a migration raised on these rows; simpler ones then show what comes after it.
+  defp migrate(repo, files, rows) do
+    tell(:attempt, "")
+    Aiex.MadeUpRows.install(repo)
+    if rows != :none, do: Aiex.MigrationObserver.add_rows(repo, rows)
+    [note] = query(repo, "SELECT obj_description('aiex_rehearsal'::regnamespace, 'pg_namespace')")
+    loaded = MapSet.new(String.split(note))
+    {covered, open} = Enum.split_with(files, &(label(&1) in loaded))
 
     skip(
       covered,
       "the structure file has it already, and the history does not run without that file"
     )
 
-    in_order(
-      repo,
-      for(
-        it <- open,
-        do: Map.put(it, :twin_is_loaded, it.twin && {it.prefix, it.twin.version} in loaded)
-      )
-    )
+    open =
+      for file <- open,
+          do: %{file | twin: file.twin && label(file.twin) not in loaded && file.twin}
+
+    in_order(repo, open, rows)
   end
 
-  defp in_order(_repo, []), do: :ok
+  defp in_order(_repo, [], _rows), do: :ok
 
-  defp in_order(repo, [file | later]) do
-    if file.role, do: tell(:migration, file.path)
-    name = Path.basename(file.path)
-
-    if file.role && file.twin && !file[:twin_is_loaded],
-      do: tell(:refused, "#{Path.basename(file.twin.path)} has the same name")
-
+  defp in_order(repo, [file | later], rows) do
     case apply_file(repo, file) do
       :ok ->
-        in_order(repo, later)
+        in_order(repo, later, rows)
 
-      {:error, why} when file.role == nil ->
-        skip(later, "the earlier migration #{name} fails on a new database: #{why}")
-
-      {:error, why} ->
+      {:error, raised} ->
         # roles belong to the server, so the tests have created it; the other is caused by observing
-        ours? = why =~ ~r/role ".*" already exists|must be called before any query/
-        tell(if(ours?, do: :skipped, else: :raised), why)
-        skip(later, "it comes after #{name}")
+        ours? = raised.error =~ ~r/role ".*" already exists|must be called before any query/
+
+        cond do
+          rows != :none and not ours? and not raised.is_blocked ->
+            Aiex.MigrationObserver.take_back(raised)
+            :again
+
+          file.role == nil ->
+            skip(later, earlier_fails(file, raised))
+
+          true ->
+            event = if raised.is_blocked, do: :blocked, else: :raised
+
+            tell(
+              if(ours?, do: :skipped, else: event),
+              if(raised.is_blocked, do: raised.sql || "", else: raised.error)
+            )
+
+            skip(later, "it comes after #{Path.basename(file.path)}")
+        end
     end
   end
 
+  defp apply_file(repo, %{role: nil} = file) do
+    Ecto.Migrator.up(repo, file.version, module(file), [migration_lock: false] ++ options(file))
+    :ok
+  catch
+    kind, reason -> {:error, Aiex.MigrationObserver.raised(kind, reason, __STACKTRACE__)}
+  end
+
   defp apply_file(repo, file) do
-    options = [log: false, prefix: file.prefix, skip_table_creation: true]
+    tell(:migration, file.path)
+    if file.twin, do: tell(:refused, "#{Path.basename(file.twin.path)} has the same name")
+    module = module(file)
 
-    module =
-      Enum.find(load(file), &function_exported?(&1, :__migration__, 0)) ||
-        raise "it defines no Ecto.Migration"
+    if file.role == :history,
+      do: Aiex.MigrationObserver.try_on_rows(repo, file.version, module, options(file))
 
-    if file.role,
-      do:
-        Aiex.MigrationObserver.migrate(repo, file.version, module, options, file.role != :history),
-      else: Ecto.Migrator.up(repo, file.version, module, options)
+    Aiex.MigrationObserver.migrate(
+      repo,
+      file.version,
+      module,
+      options(file),
+      file.role != :history
+    )
 
     :ok
   catch
-    kind, reason -> {:error, Exception.format_banner(kind, reason, __STACKTRACE__)}
+    kind, reason -> {:error, Aiex.MigrationObserver.raised(kind, reason, __STACKTRACE__)}
   end
+
+  defp options(file), do: [log: false, prefix: file.prefix, skip_table_creation: true]
+
+  defp module(file) do
+    Enum.find(load(file), &function_exported?(&1, :__migration__, 0)) ||
+      raise "it defines no Ecto.Migration"
+  end
+
+  defp versions, do: [System.version(), System.otp_release(), Application.spec(:ecto_sql, :vsn)]
 
   # Compiling the earlier migrations takes longer than running them, so they are kept.
   defp load(%{path: path, role: role}) do
-    versions = [System.version(), System.otp_release(), Application.spec(:ecto_sql, :vsn)]
     text = File.read!(path)
 
     kept =
       Path.join([
         Mix.Project.build_path(),
         "aiex.migrations",
-        Base.encode16(:erlang.md5([path, text | versions]))
+        Base.encode16(:erlang.md5([path, text | versions()]))
       ])
 
     case role == nil and not String.contains?(text, ["Code.", "File."]) and
@@ -232,5 +297,7 @@ defmodule Aiex.Migrations do
       tell(:migration, path)
       tell(:skipped, why)
     end
+
+    :ok
   end
 end

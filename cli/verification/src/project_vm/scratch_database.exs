@@ -1,4 +1,6 @@
-# An empty PostgreSQL database for one rehearsal. The server drops it also when this VM is killed.
+# A PostgreSQL database for one rehearsal. The server drops it also when this VM is killed.
+#
+# Its state before the change stays on the server as a template, one for each repo of a checkout.
 defmodule Aiex.ScratchDatabase do
   @moduledoc false
   @compile {:no_warn_undefined,
@@ -8,13 +10,27 @@ defmodule Aiex.ScratchDatabase do
   # The first half of the advisory lock that says a database is in use: "aiex" in ASCII.
   @lock 0x61696578
   @answer_ms 5_000
+  # Nobody else uses the database, so a longer wait is one for the deploy itself. Autovacuum gives way after a second.
+  @lock_timeout "1500ms"
+  # A copy would lack them; Ecto sets the time zone again.
+  @own_settings """
+  SELECT setting FROM pg_db_role_setting, unnest(setconfig) setting WHERE setting !~* '^timezone='
+  AND setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database())
+  """
   @abandoned """
   SELECT datname::text FROM pg_database WHERE datname ~ '^#{@prefix}[0-9]+$' AND datname <> current_database()
   AND datname NOT IN (SELECT '#{@prefix}' || objid FROM pg_locks WHERE locktype = 'advisory' AND classid = #{@lock})
   """
 
-  # Runs `work` with the repo started there, after `dump` is loaded.
-  def with_repo(repo, dump, work) do
+  # The name for the state that these inputs give. A worker leaves nothing on its server.
+  def template(owner, inputs) do
+    checkout = :erlang.phash2({owner, File.cwd!()})
+    state = Base.encode16(:erlang.md5(:erlang.term_to_binary(inputs)), case: :lower)
+    unless System.get_env("AIEX_WORKER"), do: "aiex_template_#{checkout}_#{state}"
+  end
+
+  # Runs `work` with the repo started in a copy of the template. Without one, `dump` is loaded and `prepare` runs first.
+  def with_repo(repo, {template, dump, prepare}, work) do
     key = :rand.uniform(2_000_000_000)
     name = "#{@prefix}#{key}"
     # a migration may start any repo
@@ -23,13 +39,28 @@ defmodule Aiex.ScratchDatabase do
     sockets = drop_when_closed(config, key)
 
     try do
-      with {:error, why} <- adapter.storage_up(config),
-           do: raise("no scratch database could be created: #{why}")
+      is_copied =
+        template && adapter.storage_status(Keyword.put(config, :database, template)) == :up &&
+          adapter.storage_up([template: template] ++ config) == :ok
 
-      with {:error, why} <- dump && adapter.structure_load("", [dump_path: dump] ++ config),
-           do: raise("the structure file did not load: #{why}")
+      unless is_copied do
+        with {:error, why} <- adapter.storage_up(config),
+             do: raise("no scratch database could be created: #{why}")
 
-      Ecto.Migrator.with_repo(repo, &enter(&1, name, work), mode: :temporary)
+        with {:error, why} <- dump && adapter.structure_load("", [dump_path: dump] ++ config),
+             do: raise("the structure file did not load: #{why}")
+
+        can_be_copied =
+          started(repo, name, fn ->
+            prepare.()
+            if template, do: drop_other_templates(repo, template)
+            query(repo, @own_settings) == []
+          end)
+
+        if template && can_be_copied, do: keep(adapter, config, template)
+      end
+
+      started(repo, name, work)
     after
       adapter.storage_down(config)
       for {transport, socket} <- sockets, do: transport.close(socket)
@@ -42,28 +73,54 @@ defmodule Aiex.ScratchDatabase do
     Enum.map(rows || [], &hd/1)
   end
 
+  # One connection for Ecto's lock, one for the migration, and one for looking at it.
+  defp started(repo, name, work) do
+    {:ok, result, _} =
+      Ecto.Migrator.with_repo(repo, &enter(&1, name, work), mode: :temporary, pool_size: 3)
+
+    result
+  end
+
   defp enter(repo, name, work) do
     if query(repo, "SELECT current_database()::text") != [name],
       do: raise("#{inspect(repo)} sets its database in init/2")
 
-    for left <- query(repo, @abandoned),
-        do: repo.__adapter__().storage_down(Keyword.put(repo.config(), :database, left))
-
+    drop(repo, @abandoned)
     work.()
+  end
+
+  defp drop(repo, names) do
+    for name <- query(repo, names),
+        do: repo.__adapter__().storage_down(Keyword.put(repo.config(), :database, name))
+  end
+
+  defp drop_other_templates(repo, template) do
+    family = String.replace(template, ~r/[^_]+$/, "")
+    drop(repo, "SELECT datname::text FROM pg_database WHERE datname ~ '^#{family}'")
+  end
+
+  # Where this fails, the next rehearsal replays the history.
+  defp keep(adapter, config, template) do
+    kept = Keyword.merge(config, database: template, template: config[:database])
+    adapter.storage_up(kept)
+    family = String.replace(template, ~r/_[^_]+$/, "")
+    Aiex.TestDatabase.drop_with_checkout("migrations-#{family}", adapter, kept)
   end
 
   defp redirect(app, repo, name) do
     config = Keyword.drop(Application.fetch_env!(app, repo), [:pool, :migration_repo])
-    parameters = Keyword.put(config[:parameters] || [], :synchronous_commit, "off")
-    own = [migration_lock: false, parameters: parameters]
-    Application.put_env(app, repo, Keyword.merge(config, own), persistent: true)
+    own = [synchronous_commit: "off", lock_timeout: @lock_timeout]
+    parameters = Keyword.merge(config[:parameters] || [], own)
+    Application.put_env(app, repo, Keyword.put(config, :parameters, parameters), persistent: true)
     Aiex.TestDatabase.point(app, repo, name)
   end
 
   # One connection holds a lock. Another waits for it, with the DROP already sent, which Postgrex's public
   # functions cannot do. Where this fails, the next rehearsal drops what was left.
   defp drop_when_closed(config, key) do
-    lock = "SET statement_timeout = 0; SELECT pg_advisory_lock(#{@lock}, #{key})"
+    lock =
+      "SET statement_timeout = 0; SET lock_timeout = 0; SELECT pg_advisory_lock(#{@lock}, #{key})"
+
     users = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = "
     {_, socket} = holder = send_queries(config, [lock])
 

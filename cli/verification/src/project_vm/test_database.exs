@@ -163,13 +163,16 @@ defmodule Aiex.TestDatabase do
         Mix.raise("The database for #{inspect(repo)} could not be dropped: #{inspect(reason)}")
       end
 
-      # for `drop_databases.exs`, which works also when the project no longer compiles
-      if worker() || System.get_env("AIEX_WORKTREE") do
-        kept = {adapter, config, :code.get_path()}
-        File.write!(history(repo) <> ".storage", :erlang.term_to_binary(kept))
-      end
-
+      drop_with_checkout(Path.basename(history(repo)), adapter, config)
       File.write!(history(repo), :erlang.term_to_binary(migrations(repo)))
+    end
+  end
+
+  # A note for `drop_databases.exs`, which works also when the project no longer compiles.
+  def drop_with_checkout(name, adapter, config) do
+    if worker() || System.get_env("AIEX_WORKTREE") do
+      note = Path.join(System.fetch_env!("AIEX_SCRIPT_CACHE"), name <> ".storage")
+      File.write!(note, :erlang.term_to_binary({adapter, config, :code.get_path()}))
     end
   end
 

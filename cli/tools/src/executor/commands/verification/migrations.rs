@@ -25,6 +25,12 @@ use crate::{
 
 type WantedMigrations = BTreeMap<String, MigrationChange>;
 
+pub(super) struct RehearsedStep {
+    pub(super) step: VerdictStep,
+    /// The tests' own `mix ecto.migrate` would fail or hang.
+    pub(super) stops_tests: bool,
+}
+
 /// Rehearses migrations on a scratch database.
 pub(in crate::executor) struct MigrationRunner<'t> {
     pub(in crate::executor) tools: &'t Executor,
@@ -58,7 +64,7 @@ impl MigrationRunner<'_> {
         &self,
         verifier: &Verifier<'_>,
         trail: &mut AccessLog,
-    ) -> Option<VerdictStep> {
+    ) -> Option<RehearsedStep> {
         let stopwatch = Stopwatch::start();
         let named = Vec::from_iter(
             verifier
@@ -93,13 +99,19 @@ impl MigrationRunner<'_> {
         }));
         let found = (!wanted.is_empty())
             .then(|| self.with_migration_offers(&wanted, Some(&base), trail))?;
-        Some(match found {
+        // no test of a last verdict sees what a migration left in the VM
+        if !verifier.is_warm() {
+            self.tools.end_vms();
+        }
+        let stops_tests = found.as_ref().is_ok_and(Rehearsal::stops_any_database);
+        let step = match found {
             Ok(found) => found.into_step(
                 self.tools.config.policy.strict_migrations,
                 stopwatch.elapsed_ms(),
             ),
             Err(obstacle) => unchecked_step(MIGRATIONS_STEP, obstacle),
-        })
+        };
+        Some(RehearsedStep { step, stops_tests })
     }
 
     /// What the running release does not have: in a session, its own changes and all that is not committed.
@@ -167,6 +179,8 @@ impl MigrationRunner<'_> {
             let found = found.map_err(|it| it.obstacle)?;
             all.migrations.extend(found.migrations);
             all.findings.extend(found.findings);
+            all.tables += found.tables;
+            all.tables_without_rows.extend(found.tables_without_rows);
         }
         Ok(all)
     }

@@ -158,15 +158,21 @@ impl<'v> Verifier<'v> {
             skip_rest(steps, "the project was not compiled");
             return Ok(());
         }
+        let migrations = MigrationRunner { tools }.migrations_step(self, trail);
+        if migrations
+            .as_ref()
+            .is_some_and(|rehearsed| rehearsed.stops_tests)
+        {
+            skip_rest(steps, "a migration fails");
+            steps.extend(migrations.map(|rehearsed| rehearsed.step));
+            return Ok(());
+        }
         let tests = self.tests_step(&builds, trail)?;
-        let is_repeated = self.is_warm() && tests.status == StepStatus::Failed;
         let is_last = !self.is_warm()
             && tests.status != StepStatus::Failed
             && tests.tests.iter().all(|tests| tests.files.deferred == 0);
         steps.push(tests);
-        if !is_repeated {
-            steps.extend(MigrationRunner { tools }.migrations_step(self, trail));
-        }
+        steps.extend(migrations.map(|rehearsed| rehearsed.step));
         if is_last {
             steps.extend(self.test_changes_step(&builds, trail));
         }
