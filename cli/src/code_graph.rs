@@ -2,6 +2,7 @@
 
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
+use aiex_analysis::refactor::target_at;
 use aiex_analysis::{ChunkKind, CodeGraph, FunctionKind, FunctionName, TracedCalls, analyze_file};
 use aiex_executor::{compiler_facts, source_hashes::FILE_BYTES_MAX, tool_host};
 use aiex_tools::BuildFacts;
@@ -32,9 +33,11 @@ pub(crate) fn build_facts(
 }
 
 /// Keeps the compiler's facts, which go to the cluster with the sources. Those of a trace stay for unchanged files.
+/// What the test map says of the `subject` goes with them.
 pub(crate) fn remember_compiler_facts(
     invocation: &Invocation,
     workplace: &Workplace,
+    subject: Option<&str>,
 ) -> Result<TracedCalls, Error> {
     let texts = workplace.elixir_sources()?;
     let built = build_facts(invocation, workplace, &texts)?;
@@ -59,6 +62,18 @@ pub(crate) fn remember_compiler_facts(
             traced.filter(|it| it.through.is_none() && (it.from.is_none() || is_macro(&it.to))),
         );
         files.insert(path, file);
+    }
+    files.values_mut().for_each(|file| file.recorded.clear());
+    let subject = subject.and_then(|named| {
+        target_at(&graph, &texts, named).or_else(|| graph.resolve_any(named).ok())
+    });
+    for (path, function) in subject
+        .iter()
+        .flat_map(|target| compiler_facts::recorded_functions(&graph, target, &built))
+    {
+        files
+            .entry(path)
+            .and_modify(|file| file.recorded.push(function));
     }
     let mut sizes = Vec::from_iter(files.iter().map(|it| {
         (

@@ -2,7 +2,8 @@
 
 use aiex_analysis::refactor::target_at;
 use aiex_analysis::{
-    CallForm, CodeGraph, GeneratedFunction, Target, TracedCall, TracedCalls, TracedFile,
+    CallForm, CodeGraph, GeneratedFunction, RecordedFunction, Target, TracedCall, TracedCalls,
+    TracedFile,
 };
 use aiex_contract::ClosedFiles;
 use aiex_mcp::{ToolReply, code_tools};
@@ -167,6 +168,38 @@ pub fn recorded_tests<'b>(
         .filter(|it| graph.file(it.0).is_some())
         .map(|(path, ms)| (path, ms.is_some()))
         .collect()
+}
+
+/// The target's functions by their file, each with the test files that ran it. Empty without a test map.
+pub fn recorded_functions(
+    graph: &CodeGraph,
+    target: &Target,
+    built: &BuildFacts,
+) -> Vec<(String, RecordedFunction)> {
+    let modules = code_tools::scope(graph, target).0;
+    let chunks = modules.iter().flat_map(|module| graph.functions_of(module));
+    let recorded = chunks.filter_map(|chunk| {
+        let function = Target::Function {
+            module: chunk.module.clone(),
+            name: chunk.name.clone(),
+            arity: chunk.arity.1,
+        };
+        let tests =
+            Some(recorded_tests(graph, &function, built)).filter(|tests| !tests.is_empty())?;
+        let test_files = tests
+            .into_iter()
+            .filter(|(_, ran)| *ran)
+            .map(|(path, _)| path.to_owned())
+            .collect();
+        Some((
+            graph.chunk(&chunk.id)?.1.path.clone(),
+            RecordedFunction {
+                chunk_id: chunk.id.clone(),
+                test_files,
+            },
+        ))
+    });
+    recorded.collect()
 }
 
 /// As [`code_tools::answer`], with the facts of a build, and a last line about what may be missing.

@@ -10,6 +10,7 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use aiex_analysis::measurement::MUTANTS_MAX;
+use aiex_executor::compiler_facts::recorded_tests;
 use aiex_proto::code::ErrorCode;
 use report::CoverageReport;
 pub(super) use report::{Survivor, survivor};
@@ -36,7 +37,12 @@ pub(super) fn run(invocation: &Invocation, args: &AnalyzeTests) -> Result<Exit, 
     let budget_ms = u64::from(args.seconds) * 1_000;
     let measured = measure(invocation, &tested.workplace, runs, budget_ms)?;
     output.rest();
-    let report = CoverageReport::new(&tested.graph, &tested.texts, &measured);
+    let mut report = CoverageReport::new(&tested.graph, &tested.texts, &measured);
+    let built = crate::code_graph::build_facts(invocation, &tested.workplace, &tested.texts)?;
+    report.correct_by_test_map(|name| {
+        let tests = recorded_tests(&tested.graph, &tested.graph.resolve(name).ok()?, &built);
+        (!tests.is_empty()).then(|| tests.into_values().any(|ran| ran))
+    });
     output.either(&report, |theme| text::whole(&report, theme))?;
     Ok(if report.files.is_empty() {
         Exit::VerificationFailed

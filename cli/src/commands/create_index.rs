@@ -16,7 +16,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateIndex) -> Result<Exit, E
         Some(file) => Some(compiler_trace::keep(invocation, &workplace, file)?),
         None => None,
     };
-    crate::code_graph::remember_compiler_facts(invocation, &workplace)?;
+    crate::code_graph::remember_compiler_facts(invocation, &workplace, None)?;
     let settings = invocation.settings(None)?;
     let route = invocation.route(&settings)?;
     let (workspace_id, index) = invocation.block_on(async {

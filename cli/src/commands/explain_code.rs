@@ -24,7 +24,7 @@ pub(super) fn run(invocation: &Invocation, args: ExplainCode) -> Result<Exit, Er
         code_target::resolve(&args.target, cwd, &project.root)?
     };
     let compiled = if project.has_mix() {
-        remember_compiler_facts(invocation, &invocation.workplace()?)?
+        remember_compiler_facts(invocation, &invocation.workplace()?, Some(&target))?
     } else {
         TracedCalls::new()
     };

@@ -9,6 +9,7 @@ pub const BOOT: &str = include_str!("project_vm/boot.exs");
 pub const SCRIPT: &str = concat!(
     include_str!("project_vm/claim.exs"),
     include_str!("project_vm/result_lines.exs"),
+    include_str!("project_vm/old_names.exs"),
     include_str!("project_vm/checkup.exs"),
     include_str!("project_vm/compile.exs"),
     include_str!("project_vm/format.exs"),

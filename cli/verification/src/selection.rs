@@ -140,7 +140,7 @@ pub fn why_all<'p>(
     }
 }
 
-/// The changed functions of a compiled project, each with whether it is among the `used` inputs.
+/// The changed functions and templates of a compiled project, each with whether it is among the `used` inputs.
 pub fn changed_functions(
     changes: &[FileChange],
     now: &Inputs,
@@ -174,6 +174,38 @@ pub fn changed_functions(
                     format!("{module}.{name}/{arity}"),
                     inputs.iter().any(|it| used.contains(it)),
                 ));
+            }
+        }
+    }
+    found.extend(changed_templates(changes, now, used));
+    found
+}
+
+/// The compiler names the template that a function was made of, relative to its Mix project.
+fn changed_templates(
+    changes: &[FileChange],
+    now: &Inputs,
+    used: &BTreeSet<&Input>,
+) -> BTreeMap<String, bool> {
+    let changed = Vec::from_iter(changes.iter().filter(|change| {
+        !change.path.ends_with(".ex") && change.after.is_some() && change.before != change.after
+    }));
+    let mut found = BTreeMap::new();
+    for module in now.modules.values().filter(|_| !changed.is_empty()) {
+        for function in &module.functions {
+            let is_source = |change: &&&FileChange| {
+                function
+                    .file
+                    .as_ref()
+                    .is_some_and(|file| std::path::Path::new(&change.path).ends_with(file))
+            };
+            if let Some(change) = changed.iter().find(is_source) {
+                let inputs = [
+                    Input::Function(module.name.clone(), function.name.clone(), function.arity),
+                    Input::Module(module.name.clone()),
+                ];
+                *found.entry(change.path.clone()).or_default() |=
+                    inputs.iter().any(|input| used.contains(input));
             }
         }
     }

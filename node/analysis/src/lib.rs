@@ -16,8 +16,9 @@ pub use aiex_graph::mix_file::{
 };
 pub use aiex_graph::reference_check::unfounded;
 pub use aiex_graph::{
-    CodeGraph, Edge, FunctionName, GeneratedFunction, Resolution, TRACED_CALLS_PATH, Target,
-    TestReach, TracedCall, TracedCalls, TracedFile, Unresolved, metrics, read_trace, similarity,
+    CodeGraph, Edge, FunctionName, GeneratedFunction, RecordedFunction, Resolution,
+    TRACED_CALLS_PATH, Target, TestReach, TracedCall, TracedCalls, TracedFile, Unresolved, metrics,
+    read_trace, similarity,
 };
 pub use aiex_reading::module_facts::{
     Alias, Attribute, Call, CallForm, Directive, FileAnalysis, ModuleForm, ModuleInfo,

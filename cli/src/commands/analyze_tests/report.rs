@@ -140,6 +140,25 @@ impl CoverageReport {
             .extend(unfit.map(|(path, reason)| format!("{path}: {reason}")));
     }
 
+    /// Lines are counted only while a test runs. `has_run` also knows what runs while the tests compile or start.
+    pub(super) fn correct_by_test_map(&mut self, has_run: impl Fn(&str) -> Option<bool>) {
+        let (mut elsewhere, mut is_unknown) = (Vec::new(), false);
+        self.unreached.retain(|place| {
+            let name = format!("{}.{}", place.module, place.function);
+            let answer = has_run(&name);
+            is_unknown |= answer.is_none();
+            elsewhere.extend((answer == Some(true)).then_some(name));
+            answer != Some(true)
+        });
+        if !elsewhere.is_empty() {
+            self.notes.push(format!("the test map shows that tests run these, for example while they compile; their lines are not counted: {}", elsewhere.join(", ")));
+        }
+        if is_unknown {
+            self.notes.push("code that runs while the tests compile is not seen without a test map; record one with: aiex verify changes --all".to_owned());
+        }
+        self.suggestions = self.suggestions();
+    }
+
     /// Modules with the most that no test sees.
     fn suggestions(&self) -> Vec<String> {
         let mut open: BTreeMap<&str, usize> = BTreeMap::new();

@@ -92,6 +92,7 @@ fn unwritten(
             traced.insert(
                 path.clone(),
                 TracedFile {
+                    recorded: Vec::new(),
                     hash,
                     calls,
                     generated: None,

@@ -31,6 +31,13 @@ defmodule Aiex.Claim do
   @doc "Says what speaks against the claim, as `%{file: path, position: line, message: text}`; empty when it holds."
   def reasons(lines), do: lines |> parse() |> Enum.flat_map(&against/1) |> Enum.uniq()
 
+  @doc "The modules that the claim removes, and that are not there."
+  def gone(lines) do
+    for {"-", "defmodule", module, nil} <- parse(lines),
+        not Code.ensure_loaded?(module),
+        do: module
+  end
+
   @doc "Names the libraries that a module uses, and that call a removed function's name on a module they are given."
   def doubts(lines) do
     for {"-", "def", module, {name, arity}} <- parse(lines),

@@ -32,7 +32,10 @@ defmodule Aiex.Compile do
 
     File.write!(
       Path.join(directory, "against"),
-      claim |> Aiex.Claim.reasons() |> Enum.map(&line/1)
+      Enum.map(
+        Aiex.Claim.reasons(claim) ++ Aiex.OldNames.holders(Aiex.Claim.gone(claim)),
+        &line/1
+      )
     )
 
     File.write!(Path.join(directory, "doubts"), Enum.map(Aiex.Claim.doubts(claim), &line/1))

@@ -38,11 +38,11 @@ defmodule Aiex.Evaluation do
     end
   end
 
-  def run([code, template, limit], results) do
+  def run([code, template, limit | tags], results) do
     :ets.delete_all_objects(__MODULE__)
     Logger.configure(level: :debug)
     processes = Process.list()
-    {status, text} = evaluate(code, template, String.to_integer(limit))
+    {status, text} = evaluate(code, template, tags, String.to_integer(limit))
     Aiex.VmState.end_processes(processes)
     if get(:spent), do: File.write!(Path.join(results, "spent"), "")
     statements = Enum.sort_by(entries(:sql), &elem(&1, 1), :desc)
@@ -57,7 +57,8 @@ defmodule Aiex.Evaluation do
     status
   end
 
-  defp evaluate(code, template, limit) do
+  defp evaluate(code, template, tags, limit) do
+    tags = for tag <- tags, do: Code.string_to_quoted!("@tag #{tag}", file: "tags")
     quoted = Code.string_to_quoted!(code, file: "code")
 
     template =
@@ -72,7 +73,7 @@ defmodule Aiex.Evaluation do
     put(:spent, true)
     put(:template, "under #{inspect(template)}:\n")
 
-    Code.compile_quoted(test_module(quoted, template, limit), "code")
+    Code.compile_quoted(test_module(quoted, template, tags, limit), "code")
     ExUnit.run()
     {status, text} = get(:outcome) || {:tests_failed, "the case template skipped the code"}
     {status, get(:template) <> text}
@@ -106,7 +107,7 @@ defmodule Aiex.Evaluation do
     end
   end
 
-  defp test_module(code, template, limit) do
+  defp test_module(code, template, tags, limit) do
     live? = "#{template}" =~ "Conn" and Code.ensure_loaded?(Phoenix.LiveViewTest)
 
     quote do
@@ -114,6 +115,8 @@ defmodule Aiex.Evaluation do
         use unquote(template), async: false
         require Logger
         unquote(live? && quote(do: import(Phoenix.LiveViewTest, warn: false)))
+
+        unquote_splicing(tags)
 
         test "code", var!(context) do
           var!(conn) =

@@ -103,10 +103,22 @@ pub(super) fn run(
     if edited.was_skipped("compile") {
         plan.warnings.extend(unproved(&plan)?);
     }
-    let mut done = format!("Done: {title}.\n\n{}", describe(&plan));
+    let is_certain = plan
+        .warnings
+        .iter()
+        .all(|warning| warning.weight != Weight::Code)
+        && !edited.output.contains("check manually:");
+    let mut done = format!(
+        "{}: {title}.\n\n{}",
+        if is_certain { "Done" } else { "Changed" },
+        describe(&plan)
+    );
     if request.operation == Refactoring::UnderscoreUnused && !request.name.is_empty() {
         let kept = request.name.replace(',', "`, `");
         let _ = writeln!(done, "- kept `{kept}`, which a macro reads by name");
+    }
+    if !is_certain {
+        done.push_str("\nCheck the places above: they may still use the old code, and passing tests do not rule that out.\n");
     }
     Ok(done)
 }

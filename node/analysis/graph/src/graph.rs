@@ -15,7 +15,8 @@ mod template_owners;
 mod use_expansion;
 
 pub use compiler_trace::{
-    FunctionName, TRACED_CALLS_PATH, TracedCall, TracedCalls, TracedFile, read_trace,
+    FunctionName, RecordedFunction, TRACED_CALLS_PATH, TracedCall, TracedCalls, TracedFile,
+    read_trace,
 };
 pub use generated::{GeneratedFunction, IndirectCall};
 pub use resolution::admits;

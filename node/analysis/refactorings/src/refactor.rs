@@ -10,6 +10,7 @@ mod checked_rewrite;
 mod code_motion;
 mod compile_order;
 mod component_declarations;
+mod computed_calls;
 mod controller_views;
 mod doc_references;
 mod escaping_modules;
@@ -181,7 +182,15 @@ pub fn plan(graph: &CodeGraph, sources: &dyn SourceText, request: &Request) -> R
     })?;
     let seen = reflection::of_plan(graph, sources, request.operation, &plan)?;
     plan.warnings.extend(seen);
+    if matches!(
+        request.operation,
+        Refactoring::RenameFunction | Refactoring::MoveFunction | Refactoring::SplitModule
+    ) {
+        let computed = computed_calls::of_plan(graph, sources, &plan)?;
+        plan.warnings.extend(computed);
+    }
     plan.warnings.sort();
+    plan.warnings.dedup();
     Ok(plan)
 }
 

@@ -15,9 +15,44 @@ pub struct Evaluate {
     /// The case template; chosen by the code when empty.
     #[serde(default)]
     pub case: String,
+    /// As after `@tag`: `["as_admin", "role: :owner"]`, or an object.
+    #[serde(default)]
+    pub tags: Value,
     /// The directory of the Mix project.
     pub project: Option<String>,
     pub timeout_ms: Option<u64>,
+}
+
+impl Evaluate {
+    /// The Elixir source of each tag.
+    pub fn tag_sources(&self) -> Vec<String> {
+        let is_name = |text: &str| {
+            text.chars()
+                .all(|letter| letter.is_alphanumeric() || "_?".contains(letter))
+        };
+        let source = |tag: &Value| match tag.as_str() {
+            Some(name) if is_name(name) => format!(":{name}"),
+            Some(source) => source.to_owned(),
+            None => tag.to_string(),
+        };
+        match &self.tags {
+            Value::Null => Vec::new(),
+            Value::Array(tags) => tags.iter().map(source).collect(),
+            Value::Object(tags) => tags
+                .iter()
+                .map(|(name, value)| {
+                    match value
+                        .as_str()
+                        .filter(|text| text.strip_prefix(':').is_some_and(is_name))
+                    {
+                        Some(atom) => format!("{name}: {atom}"),
+                        None => format!("{name}: {value}"),
+                    }
+                })
+                .collect(),
+            tag => vec![source(tag)],
+        }
+    }
 }
 
 impl Definition for Evaluate {
@@ -29,7 +64,7 @@ impl Definition for Evaluate {
     fn schema() -> Value {
         object(
             &["code"],
-            json!({"code": {"type": "string"}, "case": {"type": "string"}, "project": {"type": "string"}, "timeout_ms": {"type": "integer"}}),
+            json!({"code": {"type": "string"}, "case": {"type": "string"}, "tags": {"type": "array", "items": {"type": "string"}, "description": "each as after @tag"}, "project": {"type": "string"}, "timeout_ms": {"type": "integer"}}),
         )
     }
 

@@ -139,7 +139,11 @@ impl Executor {
             limit,
         };
         let limit = time.as_millis().to_string();
-        let fields = vec![wanted.code.clone(), wanted.case.clone(), limit];
+        let fields = [
+            vec![wanted.code.clone(), wanted.case.clone(), limit],
+            wanted.tag_sources(),
+        ]
+        .concat();
         let code = request(fields, time + TIME_AROUND);
         let (mut slot, made_for) = (self.evaluation(), self.evaluation_inputs(project)?);
         let kept = slot.take().filter(|it| {

@@ -4,7 +4,7 @@ use super::callers_and_effects::{MAX_PLACES, plural};
 use super::module_role::listed;
 use super::{Fact, Reader, at, fact, shortened};
 use aiex_reading::module_facts::ModuleInfo;
-use aiex_syntax::chunk::{Chunk, ChunkKind, Doc};
+use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind};
 use std::collections::{BTreeMap, HashSet};
 
 /// Tests listed one by one for a function.
@@ -17,6 +17,9 @@ pub(super) fn module_tests(
     path: &str,
     public: &[&Chunk],
 ) -> Vec<Fact> {
+    if let Some(facts) = recorded(reader, public, path) {
+        return facts;
+    }
     let mut files: BTreeMap<&str, (HashSet<&str>, u32)> = BTreeMap::new();
     let mut far: HashSet<&str> = HashSet::new();
     let mut far_place = None;
@@ -71,12 +74,51 @@ pub(super) fn module_tests(
             details: Vec::new(),
         });
     }
-    facts.extend(untested(&unreached, path));
+    facts.extend(untested(
+        "No test in the index calls, directly or through other functions",
+        &unreached,
+        path,
+    ));
     facts
 }
 
+/// What the test map says. It also knows the calls that no text shows.
+fn recorded(reader: &Reader<'_>, functions: &[&Chunk], path: &str) -> Option<Vec<Fact>> {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut unreached = Vec::new();
+    // a macro runs while its users compile, which the map does not record
+    let is_run = |chunk: &&&Chunk| {
+        matches!(
+            chunk.kind,
+            ChunkKind::Function {
+                function: FunctionKind::Def | FunctionKind::Defp | FunctionKind::Defdelegate
+            }
+        )
+    };
+    for chunk in functions.iter().filter(is_run) {
+        let files = reader.graph.recorded_tests(&chunk.id)?;
+        unreached.extend(files.is_empty().then_some(*chunk));
+        files
+            .iter()
+            .for_each(|file| *counts.entry(file).or_default() += 1);
+    }
+    let mut counts = Vec::from_iter(counts);
+    counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    let ran = counts.into_iter().map(|(file, count)| {
+        let what = if functions.len() == 1 {
+            "it".to_owned()
+        } else {
+            format!("{count} of its functions")
+        };
+        fact(format!("`{file}` ran {what}"), file, 1)
+    });
+    let mut facts = shortened(ran.collect(), "files");
+    facts.extend(untested("No test in the test map ran", &unreached, path));
+    (!facts.is_empty()).then_some(facts)
+}
+
 /// Public functions no test reaches.
-fn untested(unreached: &[&Chunk], path: &str) -> Option<Fact> {
+fn untested(words: &str, unreached: &[&Chunk], path: &str) -> Option<Fact> {
     if unreached.is_empty() {
         return None;
     }
@@ -89,10 +131,7 @@ fn untested(unreached: &[&Chunk], path: &str) -> Option<Fact> {
         .take(MAX_PLACES)
         .map(|c| at(path, super::first_line_of(c)));
     Some(Fact {
-        text: format!(
-            "No test in the index calls, directly or through other functions: {}",
-            listed(&names)
-        ),
+        text: format!("{words}: {}", listed(&names)),
         evidence: places.collect(),
         details: Vec::new(),
     })
@@ -105,6 +144,9 @@ pub(super) fn function_tests(
     path: &str,
     arity: u8,
 ) -> Vec<Fact> {
+    if let Some(facts) = recorded(reader, &[chunk], path) {
+        return facts;
+    }
     let reaches = reader
         .graph
         .tests_reaching(&chunk.module, &chunk.name, arity);

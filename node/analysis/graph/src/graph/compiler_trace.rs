@@ -38,6 +38,16 @@ pub struct TracedFile {
     /// Its functions without a `def` in the text; `None` when its BEAM files were not read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generated: Option<Vec<super::GeneratedFunction>>,
+    /// What the test map says of the functions in question.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub recorded: Vec<RecordedFunction>,
+}
+
+/// A function, with the test files that ran it when they last passed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordedFunction {
+    pub chunk_id: String,
+    pub test_files: Vec<String>,
 }
 
 /// What a trace says of each file, by path.

@@ -38,6 +38,8 @@ pub(super) struct CompilerFacts {
     generated: HashMap<String, Vec<GeneratedFunction>>,
     /// By the module that is called, each with the number of its file.
     calls: HashMap<String, Vec<(usize, TracedCall)>>,
+    /// By the id of a function.
+    recorded: HashMap<String, Vec<String>>,
 }
 
 impl CodeGraph {
@@ -50,6 +52,11 @@ impl CodeGraph {
             self.compiled
                 .paths
                 .extend(file.generated.as_ref().map(|_| path.clone()));
+            let recorded = file
+                .recorded
+                .iter()
+                .map(|function| (function.chunk_id.clone(), function.test_files.clone()));
+            self.compiled.recorded.extend(recorded);
             for function in file.generated.iter().flatten() {
                 self.compiled
                     .generated
@@ -74,6 +81,11 @@ impl CodeGraph {
             sources().count(),
         );
         (missing > 0).then(|| format!("{missing} of {all} source files have no current build: functions and calls that macros generate there, and calls through a behaviour, may be missing; `mix compile` adds them"))
+    }
+
+    /// The test files that ran a function; `None` unless the test map was asked.
+    pub fn recorded_tests(&self, chunk_id: &str) -> Option<&[String]> {
+        self.compiled.recorded.get(chunk_id).map(Vec::as_slice)
     }
 
     /// Whether the BEAM files of a source file were read.

@@ -127,6 +127,13 @@ impl CodeGraph {
         all.map(|it| it.module).collect()
     }
 
+    /// The aliases that hold after one `use`, innermost last.
+    pub fn brought_aliases(&self, used: &Directive) -> Vec<Alias> {
+        let mut found = Brought::default();
+        self.quoted_by(&used.module, &used.options, DEPTH_MAX, &mut found);
+        found.aliases
+    }
+
     /// The full name of a module that a brought alias makes short.
     pub fn through_brought(&self, from: &str, written: &str) -> Option<String> {
         let aliases = &self.brought.get(from)?.aliases;

@@ -49,7 +49,7 @@ fn caller(
         .filter(|it| !it.is_template() && is_code(&it.path))
     {
         let text = text_of(sources, &file.path)?;
-        if let Some(line) = value_line(file, &text, &chunk.module) {
+        if let Some(line) = value_line(graph, file, &text, &chunk.module) {
             return Ok(Some(Warning {
                 weight: Weight::Chance,
                 path: file.path.clone(),
@@ -66,11 +66,16 @@ fn caller(
 }
 
 /// The first line of a file that has a module as a value.
-pub(super) fn value_line(file: &FileAnalysis, text: &str, module: &str) -> Option<u32> {
+pub(super) fn value_line(
+    graph: &CodeGraph,
+    file: &FileAnalysis,
+    text: &str,
+    module: &str,
+) -> Option<u32> {
     let tree = text
         .contains(module.rsplit('.').next()?)
         .then(|| parse_tree(text))??;
-    let names = ModuleReferences::of(tree.root_node(), text, file);
+    let names = ModuleReferences::in_graph(graph, tree.root_node(), text, file);
     let used = names
         .found
         .iter()

@@ -144,7 +144,8 @@ fn listed(file: &ParsedFile<'_>, analysis: &FileAnalysis, chunk: &Chunk) -> Opti
         name: chunk.name.clone(),
         arity: chunk.arity,
     };
-    let all = name_occurrences::sites(file.root(), file.text, analysis, &subject);
+    let names = super::ModuleReferences::of(file.root(), file.text, analysis);
+    let all = name_occurrences::sites(names, file.root(), file.text, analysis, &subject);
     all.into_iter().find_map(|site| match site {
         name_occurrences::Site::Listed { start, .. } => Some(start),
         _ => None,

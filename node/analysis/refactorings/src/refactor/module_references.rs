@@ -6,8 +6,9 @@ mod texts;
 pub(super) use computed::{Computed, Spelled};
 pub(super) use texts::{last, names_in, names_in_template};
 
+use aiex_graph::CodeGraph;
 use aiex_reading::analyze_file;
-use aiex_reading::module_facts::FileAnalysis;
+use aiex_reading::module_facts::{Alias, Directive, FileAnalysis};
 use aiex_reading::otp::{Routing, routing};
 use aiex_syntax::{
     alias_text, argument_nodes, call_name, keyword_value, left, named_children, parse_tree, right,
@@ -56,7 +57,7 @@ pub struct Name {
 pub struct AliasInForce {
     pub short: String,
     pub full: String,
-    /// The whole statement; empty for the alias that a nested module makes by itself.
+    /// The whole statement; empty for the alias that a nested module makes by itself, or that `use` brings.
     pub statement: (usize, usize),
     /// `as:` names it.
     pub named: bool,
@@ -81,8 +82,24 @@ pub struct ModuleReferences {
 }
 
 impl ModuleReferences {
+    /// Knows only the file's own aliases, which is enough for a change of those.
     pub fn of(root: Node<'_>, text: &str, file: &FileAnalysis) -> Self {
+        Self::with_brought(root, text, file, &|_| Vec::new())
+    }
+
+    /// Also knows the aliases that `use` brings.
+    pub fn in_graph(graph: &CodeGraph, root: Node<'_>, text: &str, file: &FileAnalysis) -> Self {
+        Self::with_brought(root, text, file, &|used| graph.brought_aliases(used))
+    }
+
+    pub(super) fn with_brought(
+        root: Node<'_>,
+        text: &str,
+        file: &FileAnalysis,
+        brought: &dyn Fn(&Directive) -> Vec<Alias>,
+    ) -> Self {
         let mut reader = Reader {
+            brought,
             text,
             file,
             in_force: Vec::new(),
@@ -132,6 +149,7 @@ impl ModuleReferences {
 struct Reader<'a> {
     text: &'a str,
     file: &'a FileAnalysis,
+    brought: &'a dyn Fn(&Directive) -> Vec<Alias>,
     /// Indices into the aliases, innermost last.
     in_force: Vec<usize>,
     module: String,
@@ -205,7 +223,11 @@ impl Reader<'_> {
 
     fn call(&mut self, node: Node<'_>) {
         match call_name(node, self.text) {
-            Some("alias" | "require" | "import" | "use") => self.directive(node),
+            Some("alias" | "require" | "import") => self.directive(node),
+            Some("use") => {
+                self.directive(node);
+                self.enter_brought(node);
+            }
             Some("defmodule" | "defprotocol" | "defimpl") => self.definition(node),
             Some("quote") => {
                 let around = std::mem::replace(&mut self.quoted, true);
@@ -270,6 +292,32 @@ impl Reader<'_> {
             grouped: false,
             kept: false,
         });
+    }
+
+    /// Their short names are written in the macro, and stay.
+    fn enter_brought(&mut self, node: Node<'_>) {
+        let module = self
+            .file
+            .modules
+            .iter()
+            .find(|module| module.name == self.module);
+        let used = module.and_then(|module| {
+            module
+                .uses
+                .iter()
+                .find(|used| used.line == aiex_syntax::line(node))
+        });
+        for alias in used.map(self.brought).unwrap_or_default() {
+            self.enter(AliasInForce {
+                short: alias.short,
+                full: alias.full,
+                statement: (0, 0),
+                named: true,
+                quoted: false,
+                grouped: false,
+                kept: true,
+            });
+        }
     }
 
     fn directive(&mut self, node: Node<'_>) {

@@ -35,7 +35,8 @@ pub(super) fn call_left_behind(
         }
         let tree = text.contains(&chunk.name).then(|| parse_tree(&text));
         let Some(tree) = tree.flatten() else { continue };
-        for site in sites(tree.root_node(), &text, file, &subject) {
+        let names = super::ModuleReferences::in_graph(graph, tree.root_node(), &text, file);
+        for site in sites(names, tree.root_node(), &text, file, &subject) {
             let (reason, line) = match site {
                 Site::Dynamic { line, .. } if is_public => (
                     "a function of this name is called on a module known only at run time",
@@ -95,7 +96,8 @@ pub(super) fn atoms_left_behind(
                 ),
             });
         }
-        for site in sites(tree.root_node(), &text, file, &subject) {
+        let names = super::ModuleReferences::in_graph(graph, tree.root_node(), &text, file);
+        for site in sites(names, tree.root_node(), &text, file, &subject) {
             if let Site::Atom { start, line, .. } = site
                 && !is_declared(graph, file, start)
             {

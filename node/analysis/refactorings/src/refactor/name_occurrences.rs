@@ -72,6 +72,7 @@ pub(super) enum Site<'t> {
 
 /// Finds the sites of a subject in one file.
 pub(super) fn sites<'t>(
+    names: ModuleReferences,
     root: Node<'t>,
     text: &str,
     file: &FileAnalysis,
@@ -81,7 +82,7 @@ pub(super) fn sites<'t>(
         text,
         file,
         subject,
-        names: ModuleReferences::of(root, text, file),
+        names,
     };
     let mut out = Vec::new();
     let mut pending = vec![root];

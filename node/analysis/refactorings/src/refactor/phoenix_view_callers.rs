@@ -65,7 +65,7 @@ fn put_at(
         let Some(tree) = parse_tree(&text) else {
             continue;
         };
-        let names = ModuleReferences::of(tree.root_node(), &text, file);
+        let names = ModuleReferences::in_graph(graph, tree.root_node(), &text, file);
         let mut found = None;
         walk(tree.root_node(), |node| {
             let is_it = node.kind_id() == kinds().alias

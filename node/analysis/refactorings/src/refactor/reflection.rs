@@ -90,7 +90,7 @@ fn readers(graph: &CodeGraph, sources: &dyn SourceText) -> Result<Vec<Reader>, E
         let Some(tree) = is_one.then(|| parse_tree(&text)).flatten() else {
             continue;
         };
-        let names = ModuleReferences::of(tree.root_node(), &text, file);
+        let names = ModuleReferences::in_graph(graph, tree.root_node(), &text, file);
         walk(tree.root_node(), |node| {
             let module = super::name_occurrences::enclosing_module(file, node.start_byte());
             if let Some(module) = module
@@ -142,7 +142,7 @@ fn asked_by(
         let Some(tree) = parse_tree(&text) else {
             continue;
         };
-        let names = ModuleReferences::of(tree.root_node(), &text, file);
+        let names = ModuleReferences::in_graph(graph, tree.root_node(), &text, file);
         let span = module.span.start_byte as usize..module.span.end_byte as usize;
         walk(tree.root_node(), |node| {
             let attribute = operand(node).filter(|_| operator(node, &text) == "@");

@@ -184,7 +184,9 @@ impl Rename<'_> {
         }
         for subject in family {
             self.calls(file, &text, Some(tree.root_node()), subject)?;
-            for site in sites(tree.root_node(), &text, file, subject) {
+            let names =
+                super::ModuleReferences::in_graph(self.graph, tree.root_node(), &text, file);
+            for site in sites(names, tree.root_node(), &text, file, subject) {
                 self.site(file, &text, subject, site)?;
             }
             let alone = markdown::is_alone(self.graph, subject);
@@ -195,6 +197,15 @@ impl Rename<'_> {
             };
             let mut names = mentions(tree.root_node(), &text, file, subject, alone);
             names.extend(titles.find(tree.root_node(), &text));
+            for line in titles.others(tree.root_node(), &text, &names) {
+                let message = format!("a test's title may name {}", subject.reference());
+                self.warnings.insert(Warning {
+                    weight: Weight::Text,
+                    path: file.path.clone(),
+                    line,
+                    message,
+                });
+            }
             for (start, end) in names {
                 self.splice(&file.path, start, end, self.new_name.to_owned());
             }

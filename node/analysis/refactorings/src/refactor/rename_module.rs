@@ -116,7 +116,7 @@ fn written(
         return templates::rewrite(graph, sources, file, renames, in_texts);
     }
     let text = text_of(sources, &file.path)?;
-    let rewrite = Rewrite::new(file, &text, renames)?;
+    let rewrite = Rewrite::new(graph, file, &text, renames)?;
     let mut splices = rewrite.splices()?;
     let mut warnings = mentions::follow(&rewrite, &mut splices, in_texts);
     warnings.extend(mentions::of_running_parts(&rewrite));

@@ -1,5 +1,6 @@
 //! Inputs for a function: from its spec, its clauses' patterns and guards, the names of its parameters.
 
+use super::seed_values::Vocabulary;
 use crate::project_types::{ProjectTypes, full_name, specs};
 use aiex_graph::CodeGraph;
 use aiex_reading::clause::{Clause, Parameter, clauses};
@@ -19,6 +20,7 @@ const TAKEN: [&str; 15] = [
 ];
 /// Most values of one parameter taken from patterns.
 const MAX_FROM_HEADS: usize = 3;
+const MAX_FROM_BODY: usize = 3;
 
 /// What to call a function with.
 pub(super) struct Inputs {
@@ -58,6 +60,8 @@ pub(super) struct Signature {
     pub(super) arity: u8,
     spec: Option<Spec>,
     clauses: Vec<Clause>,
+    /// The plain values that its body is written with.
+    literals: Vec<Literal>,
 }
 
 impl Signature {
@@ -76,6 +80,7 @@ impl Signature {
             arity,
             spec,
             clauses: clauses(chunk, text),
+            literals: body_literals(chunk, text),
         }
     }
 
@@ -87,6 +92,7 @@ impl Signature {
             spec: specs
                 .find(|it| it.name == chunk.name && it.arguments.len() == usize::from(arity)),
             clauses: clauses(chunk, text),
+            literals: body_literals(chunk, text),
         }
     }
 
@@ -171,11 +177,14 @@ impl Signature {
             let declared = self.spec.as_ref().and_then(|s| s.arguments.get(at));
             columns.push(column(declared, &parameters, &samples, &scope));
         }
-        let rows = if arity == 0 {
+        let telling = with_elements(&columns, &self.literals);
+        let mut rows = if arity == 0 {
             vec![Vec::new()]
         } else {
             combine(&columns)
         };
+        let telling = Vec::from_iter(telling.into_iter().filter(|row| !rows.contains(row)));
+        rows.splice(rows.len().min(1)..rows.len().min(1), telling);
         Inputs {
             names,
             heads: self
@@ -194,6 +203,61 @@ impl Signature {
             spec: self.spec,
         }
     }
+}
+
+fn body_literals(chunk: &Chunk, text: &str) -> Vec<Literal> {
+    let clauses = chunk
+        .spans
+        .iter()
+        .filter_map(|span| text.get(span.start_byte as usize..span.end_byte as usize));
+    // as `is_nil` tests for it
+    let body = Vec::from_iter(clauses)
+        .join("\n")
+        .replace("&is_nil/1", "nil")
+        .replace("is_nil(", "is_nil(nil, ");
+    let words = Vocabulary::read(&body, std::iter::empty())
+        .words
+        .into_iter();
+    words
+        .filter(|word| {
+            matches!(
+                word,
+                Literal::Atom(_) | Literal::Text(_) | Literal::Integer(_)
+            )
+        })
+        .take(MAX_FROM_BODY)
+        .collect()
+}
+
+/// Rows in which a list also has what the function may look for: a literal of its body, or another argument.
+fn with_elements(columns: &[Vec<Literal>], literals: &[Literal]) -> Vec<Vec<Literal>> {
+    let Some(first) = columns
+        .iter()
+        .map(|column| column.first().cloned())
+        .collect::<Option<Vec<_>>>()
+    else {
+        return Vec::new();
+    };
+    let mut rows = Vec::new();
+    for (at, column) in columns.iter().enumerate() {
+        let Some(items) = column.iter().find_map(|value| match value {
+            Literal::List(items) if !items.is_empty() => Some(items),
+            _ => None,
+        }) else {
+            continue;
+        };
+        let others = first
+            .iter()
+            .filter(|value| !matches!(value, Literal::List(_)))
+            .take(1);
+        for element in others.chain(literals) {
+            let mut row = first.clone();
+            row[at] = Literal::List(items.iter().chain([element]).cloned().collect());
+            rows.push(row);
+        }
+    }
+    rows.truncate(MAX_FROM_BODY);
+    rows
 }
 
 /// The parameters that a call of this arity fills; defaults are filled from the left.
@@ -315,4 +379,25 @@ fn guess(parameter: &Parameter, clause: &Clause, scope: &TypeScope<'_>) -> Optio
         }
     }
     by_parameter_name(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_gets_the_literals_of_the_body_and_the_other_argument() {
+        let text = "defmodule A do\n  def compact(list, item), do: Enum.reject(list, &(is_nil(&1) or &1 in [\"\", item]))\nend\n";
+        let file = aiex_reading::analyze_file("lib/a.ex", text);
+        let chunk = file
+            .chunks
+            .iter()
+            .find(|chunk| chunk.name == "compact")
+            .unwrap();
+        let columns = ["[1]", "7"].map(|value| vec![Literal::parse(value).unwrap()]);
+        let lists = with_elements(&columns, &body_literals(chunk, text))
+            .into_iter()
+            .map(|row| row[0].to_string());
+        assert_eq!(Vec::from_iter(lists), ["[1, 7]", "[1, nil]", "[1, \"\"]"]);
+    }
 }

@@ -46,7 +46,8 @@ pub(super) fn written(moved: &Move<'_>, file: &ParsedFile<'_>) -> Result<String,
     if let Some((at, reason)) = of_its_module(file, (start, end), &moved.to.1.path) {
         return Err(moved.refuse_at(&reason, file.place(at)));
     }
-    for name in ModuleReferences::read(file.path, file.text).found {
+    for name in ModuleReferences::in_graph(moved.graph, file.root(), file.text, moved.from.1).found
+    {
         if start <= name.start
             && name.end <= end
             && file.text.get(name.start..name.end) != Some(&name.full)

@@ -119,7 +119,7 @@ impl Rename<'_> {
         settings.chain([file]).any(|it| {
             self.sources
                 .text(&it.path)
-                .is_some_and(|text| value_line(it, &text, &subject.module).is_some())
+                .is_some_and(|text| value_line(self.graph, it, &text, &subject.module).is_some())
         })
     }
 }

@@ -69,7 +69,7 @@ impl<'a> TestDoubles<'a> {
             let Some(tree) = parse_tree(&text) else {
                 continue;
             };
-            let names = ModuleReferences::of(tree.root_node(), &text, file);
+            let names = ModuleReferences::in_graph(graph, tree.root_node(), &text, file);
             walk(tree.root_node(), |node| {
                 if called(node, &text) == Some("defmock")
                     && let Some(behaviours) = keyword_value(node, "for", &text)
@@ -121,19 +121,13 @@ impl<'a> TestDoubles<'a> {
         file: &FileAnalysis,
         family: &FamilyIndex<'_>,
     ) -> Vec<Splice> {
-        let (names, name) = (ModuleReferences::of(root, text, file), &self.subject.name);
+        let names = ModuleReferences::in_graph(self.graph, root, text, file);
+        let name = &self.subject.name;
         let is_meant = |node: Node<'_>| {
-            let written = names
+            let module = names
                 .at(node.start_byte())
                 .filter(|_| node.kind() == "alias");
-            let brought = || {
-                self.graph
-                    .through_brought(enclosing_module(file, node.start_byte())?, written?)
-            };
-            brought()
-                .as_deref()
-                .or(written)
-                .is_some_and(|it| family.has(it) || self.mocks.contains(it))
+            module.is_some_and(|it| family.has(it) || self.mocks.contains(it))
         };
         let is_atom =
             |node: Node<'_>, wanted: &str| slice(node, text).strip_prefix(':') == Some(wanted);
@@ -161,10 +155,11 @@ impl<'a> TestDoubles<'a> {
             {
                 replace(atom.start_byte() + 1, name, self.new_name);
             }
-            if matches!(function, "with_mock" | "test_with_mock")
-                && arguments.iter().any(|it| is_meant(*it))
+            for mock in mocks_of(function, &arguments)
+                .into_iter()
+                .filter(|mock| mock.iter().any(|it| is_meant(*it)))
             {
-                let pairs = arguments
+                let pairs = mock
                     .iter()
                     .flat_map(|it| keyword_pairs(*it, text))
                     .filter(|(key, stub)| key == name && fits(Some(stub)));
@@ -221,6 +216,20 @@ impl<'a> TestDoubles<'a> {
                 .graph
                 .modules()
                 .any(|(it, _)| it.name != *own && has_one(&it.name))
+    }
+}
+
+/// Of the library Mock: for each module, the nodes that name it and its functions.
+fn mocks_of<'t>(function: &str, arguments: &[Node<'t>]) -> Vec<Vec<Node<'t>>> {
+    match function {
+        "with_mock" | "test_with_mock" => vec![arguments.to_vec()],
+        "with_mocks" | "setup_with_mocks" => arguments
+            .iter()
+            .take(1)
+            .flat_map(|list| named_children(*list))
+            .map(named_children)
+            .collect(),
+        _ => Vec::new(),
     }
 }
 

@@ -27,6 +27,39 @@ impl Titles<'_> {
         found
     }
 
+    /// The lines of titles that have the name as a word and were not `renamed`, in a file that calls the subject.
+    pub(super) fn others(
+        &self,
+        root: Node<'_>,
+        text: &str,
+        renamed: &[(usize, usize)],
+    ) -> Vec<u32> {
+        let mut lines = Vec::new();
+        if !self
+            .called_in(0..usize::MAX)
+            .any(|module| module == self.subject.module)
+        {
+            return lines;
+        }
+        walk(root, |node| {
+            if matches!(
+                call_name(node, text),
+                Some("describe" | "test" | "property")
+            ) && let Some(title) = argument_nodes(node).first()
+                && slice(*title, text)
+                    .split(|letter: char| !letter.is_alphanumeric() && !"_?!".contains(letter))
+                    .any(|word| word == self.subject.name)
+                && !renamed
+                    .iter()
+                    .any(|(start, _)| title.byte_range().contains(start))
+            {
+                lines.push(aiex_syntax::line(node));
+            }
+            true
+        });
+        lines
+    }
+
     fn name_in(&self, describe: Node<'_>, text: &str) -> Option<(usize, usize)> {
         let subject = self.subject;
         let title = argument_nodes(describe).into_iter().next()?;

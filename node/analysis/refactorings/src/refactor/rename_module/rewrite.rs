@@ -7,7 +7,9 @@ use crate::refactor::module_references::{
 };
 use crate::refactor::parsed;
 use crate::refactor::request::position;
-use aiex_reading::module_facts::FileAnalysis;
+use aiex_graph::CodeGraph;
+use aiex_reading::analyze_file;
+use aiex_reading::module_facts::{Alias, Directive, FileAnalysis};
 use aiex_syntax::splice::{Splice, apply};
 use tree_sitter::Tree;
 
@@ -16,8 +18,25 @@ fn below<'n>(name: &'n str, outer: &str) -> Option<&'n str> {
     name.strip_prefix(outer)?.strip_prefix('.')
 }
 
+/// What a `use` of the changed text brings; the graph has the old names.
+pub(super) fn brought_after(graph: &CodeGraph, renames: &Renames, used: &Directive) -> Vec<Alias> {
+    let old = renames
+        .iter()
+        .find(|(_, new)| **new == used.module)
+        .map_or(&used.module, |(old, _)| old);
+    let mut aliases = graph.brought_aliases(&Directive {
+        module: old.clone(),
+        ..used.clone()
+    });
+    for alias in &mut aliases {
+        alias.full = renamed(renames, &alias.full).to_owned();
+    }
+    aliases
+}
+
 /// One file and the names that change.
 pub(super) struct Rewrite<'a> {
+    graph: &'a CodeGraph,
     pub(super) file: &'a FileAnalysis,
     pub(super) text: &'a str,
     pub(super) tree: Tree,
@@ -28,13 +47,15 @@ pub(super) struct Rewrite<'a> {
 impl<'a> Rewrite<'a> {
     /// Reads a file. [`Error::BrokenFile`] when it does not parse: places in it could be missed.
     pub(super) fn new(
+        graph: &'a CodeGraph,
         file: &'a FileAnalysis,
         text: &'a str,
         renames: &'a Renames,
     ) -> Result<Self, Error> {
         let tree = parsed(&file.path, text)?;
-        let names = ModuleReferences::of(tree.root_node(), text, file);
+        let names = ModuleReferences::in_graph(graph, tree.root_node(), text, file);
         Ok(Self {
+            graph,
             file,
             text,
             tree,
@@ -91,8 +112,13 @@ impl<'a> Rewrite<'a> {
         let Some(after) = apply(self.text, splices) else {
             return false;
         };
-        let parses = parsed(&self.file.path, &after).is_ok();
-        parses && ModuleReferences::read(&self.file.path, &after).meant(str::to_owned) == expected
+        let file = analyze_file(&self.file.path, &after);
+        let brought = |used: &Directive| brought_after(self.graph, self.renames, used);
+        parsed(&self.file.path, &after).is_ok_and(|tree| {
+            ModuleReferences::with_brought(tree.root_node(), &after, &file, &brought)
+                .meant(str::to_owned)
+                == expected
+        })
     }
 
     fn written(&self, keep_short: bool) -> Result<Vec<Splice>, Error> {

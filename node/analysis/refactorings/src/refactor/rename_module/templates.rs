@@ -1,7 +1,7 @@
 //! Template files of a renamed module: names in them follow the aliases of the module that renders them, and files that are
 //! found by its name move with it.
 
-use super::rewrite::Rewrite;
+use super::rewrite::{Rewrite, brought_after};
 use super::{Renames, WHAT, leaf, renamed};
 use crate::error::Error;
 use crate::refactor::module_references::{last, names_in, names_in_template};
@@ -10,7 +10,7 @@ use crate::refactor::template_files::embeds;
 use crate::refactor::{Warning, Weight, text_of};
 use aiex_graph::{CodeGraph, module_aliases, resolve_alias};
 use aiex_reading::analyze_file;
-use aiex_reading::module_facts::{Alias, FileAnalysis, ModuleInfo};
+use aiex_reading::module_facts::{Alias, Directive, FileAnalysis, ModuleInfo};
 use aiex_syntax::names::underscore;
 use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::splice::{Splice, apply};
@@ -25,7 +25,7 @@ pub(super) fn rewrite(
 ) -> Result<(Vec<Splice>, Vec<Warning>), Error> {
     let text = text_of(sources, &file.path)?;
     let (before, after) = match owner(graph, file) {
-        Some(owner) => aliases(sources, owner, renames)?,
+        Some(owner) => aliases(graph, sources, owner, renames)?,
         None => (Vec::new(), Vec::new()),
     };
     let mut splices = Vec::new();
@@ -86,19 +86,35 @@ fn owner<'g>(
 
 /// The aliases of a module before and after the rename.
 fn aliases(
+    graph: &CodeGraph,
     sources: &dyn SourceText,
     (module, file): (&ModuleInfo, &FileAnalysis),
     renames: &Renames,
 ) -> Result<(Vec<Alias>, Vec<Alias>), Error> {
-    let before = module_aliases(file, module);
+    let before = in_force(file, module, |used| graph.brought_aliases(used));
     let text = text_of(sources, &file.path)?;
-    let splices = Rewrite::new(file, &text, renames)?.splices()?;
+    let splices = Rewrite::new(graph, file, &text, renames)?.splices()?;
     let text = apply(&text, &splices).unwrap_or_default();
     let changed = analyze_file(&file.path, &text);
     let name = renamed(renames, &module.name);
     let after = changed.modules.iter().find(|module| module.name == name);
-    let after = after.map(|module| module_aliases(&changed, module));
+    let after =
+        after.map(|module| in_force(&changed, module, |used| brought_after(graph, renames, used)));
     Ok((before, after.unwrap_or_default()))
+}
+
+/// Those that `use` brings, then the module's own, which may go through them.
+fn in_force(
+    file: &FileAnalysis,
+    module: &ModuleInfo,
+    brought: impl Fn(&Directive) -> Vec<Alias>,
+) -> Vec<Alias> {
+    let brought = Vec::from_iter(module.uses.iter().flat_map(brought));
+    let own = module_aliases(file, module).into_iter().map(|alias| Alias {
+        full: resolve_alias(&brought, &alias.full),
+        ..alias
+    });
+    brought.iter().cloned().chain(own).collect()
 }
 
 /// Where a template belongs afterwards, when it is found by the name of its module.

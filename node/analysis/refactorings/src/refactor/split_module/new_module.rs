@@ -96,7 +96,7 @@ fn splices(split: &Split<'_>, file: &ParsedFile<'_>) -> Result<Vec<Splice>, Erro
         !touched && spans.iter().any(|(from, to)| *from <= start && end <= *to)
     };
     let mut found = Vec::new();
-    let names = ModuleReferences::of(file.root(), file.text, split.file);
+    let names = ModuleReferences::in_graph(split.graph, file.root(), file.text, split.file);
     for name in names.found {
         let written = file.text.get(name.start..name.end).unwrap_or_default();
         // An alias of a nested module is made by its definition, which stays.
