@@ -141,9 +141,20 @@ jobs:
       - name: Make a verified change in the Seatbelt sandbox
         working-directory: ${{ runner.temp }}
         run: |
+          # Apple's Git, not Homebrew's
+          export PATH=/usr/bin:$PATH
+          mix new price
+          git -C price init
+          git -C price add .
+          git -C price -c user.name=CI -c user.email=ci@example.com commit -m first
           mix new shop
           cd shop
           git init
+          perl -pi -e "s|# \{:dep_from_git.*|{:price, git: \"$PWD/../price\"}|" mix.exs
+          mix deps.get
+          echo .env >> .gitignore
+          echo SECRET=1 > .env
+          aiex doctor
           aiex refactor code rename-function Shop.hello/0 greet --yes
           grep 'def greet' lib/shop.ex
           aiex undo --yes
@@ -156,3 +167,4 @@ jobs:
           export AIEX_CORPUS=$RUNNER_TEMP/elixir CARGO_TARGET_DIR=$HOME/.cache/aiex/target
           git clone --depth 1 --branch v1.14.0 https://github.com/elixir-lang/elixir "$AIEX_CORPUS"
           cargo test --release --workspace --exclude aiex-bench --exclude aiex-chaos --lib --locked --no-fail-fast
+          cargo test --release --workspace --exclude aiex-bench --exclude aiex-chaos --test relaunched --locked features::

@@ -249,7 +249,11 @@ pub(crate) enum Command {
     /// Check this machine, the configuration and the cluster
     ///
     /// Each line is ok, warn or fail, with a hint. The private node is not started. Exit 1 when a check fails.
-    Doctor,
+    Doctor {
+        /// For a bug report: add the version and the system; leave out secrets, addresses and your names
+        #[arg(long)]
+        report: bool,
+    },
     /// Print a completion script for a shell
     Complete(Complete),
     /// Print the version

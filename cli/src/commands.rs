@@ -256,7 +256,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         Command::Publish(PublishWhat::Session(args)) => show_worker::publish(invocation, &args),
         Command::Start(_) => start_local::run(invocation),
         Command::Stop(_) => stop_local::run(invocation),
-        Command::Doctor => doctor::run(invocation),
+        Command::Doctor { report } => doctor::run(invocation, report),
         Command::Complete(args) => complete::run(&invocation.output, &args),
         Command::Version { check } => version::run(invocation, check),
         Command::Man(args) => man::run(&invocation.output, &args),

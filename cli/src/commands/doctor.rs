@@ -1,5 +1,7 @@
 //! `aiex doctor`: tries everything a turn needs and says what is wrong, without changing the project.
 
+mod bug_report;
+
 use super::feature_level::NEWEST;
 use crate::config::Settings;
 use crate::environment::{self, Environment};
@@ -45,7 +47,7 @@ struct Report {
     checks: Vec<Check>,
 }
 
-pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
+pub(super) fn run(invocation: &Invocation, is_report: bool) -> Result<Exit, Error> {
     let settings = invocation.settings(None);
     let mut checks = vec![config_check(invocation, settings.as_ref())];
     checks.extend(variables_check());
@@ -60,11 +62,16 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
         }
         Err(error) => checks.push(failed("project", &error)),
     }
-    checks.push(git_check(invocation));
+    if checks.iter().all(|check| check.name != "git") {
+        checks.push(untried_git(invocation));
+    }
     invocation.output.progress("checking the cluster");
     checks.extend(cluster_checks(invocation, &settings));
     invocation.output.rest();
     let failing = checks.iter().any(|check| check.state == State::Fail);
+    if is_report {
+        bug_report::prepare(&mut checks, &invocation.environment.variables.0);
+    }
     let report = Report { checks };
     invocation
         .output
@@ -238,6 +245,10 @@ fn tool_checks(invocation: &Invocation, settings: &Settings, workplace: &Workpla
 fn tried(line: CheckupLine) -> Check {
     match line.found {
         Ok(message) => ok(line.name, message),
+        // most projects need neither
+        Err(obstacle) if ["loopback", "cc"].contains(&line.name) => {
+            check(line.name, State::Warn, obstacle.cause, obstacle.remedy)
+        }
         Err(obstacle) => check(line.name, State::Fail, obstacle.cause, obstacle.remedy),
     }
 }
@@ -262,6 +273,11 @@ fn sandbox_check(capabilities: &Capabilities) -> Check {
     } else {
         format!("{tier}: {note}")
     };
+    let limits = [Tier::Landlock, Tier::Seatbelt, Tier::Unsandboxed]
+        .into_iter()
+        .find(|known| known.name() == tier)
+        .map(Tier::limits);
+    let message = limits.map_or_else(|| message.clone(), |limits| format!("{message}; {limits}"));
     match tier.as_str() {
         "bubblewrap" | "seatbelt" => ok("sandbox", message),
         "container" => ok(
@@ -273,7 +289,7 @@ fn sandbox_check(capabilities: &Capabilities) -> Check {
     }
 }
 
-fn git_check(invocation: &Invocation) -> Check {
+fn untried_git(invocation: &Invocation) -> Check {
     let path = invocation
         .environment
         .search_path
@@ -283,7 +299,10 @@ fn git_check(invocation: &Invocation) -> Check {
         .map(|dir| dir.join("git"))
         .find(|candidate| candidate.is_file());
     match found {
-        Some(git) => ok("git", git.display().to_string()),
+        Some(git) => ok(
+            "git",
+            format!("{}; not tried in the sandbox", git.display()),
+        ),
         None => check(
             "git",
             State::Warn,

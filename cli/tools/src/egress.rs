@@ -21,7 +21,10 @@ use std::{
 
 use rustix::event::PollFlags;
 
-use crate::{Cancellation, CommandLimits, Error, FileAccess, Result, sandbox::receive_listener};
+use crate::{
+    Cancellation, CommandLimits, Error, FileAccess, Result,
+    sandbox::{accept_next, receive_listener},
+};
 pub(crate) use aiex_destination::unlisted_loopback;
 use aiex_destination::{Destination, TLS_PORT};
 pub(crate) use hex_relay::HexRepository;
@@ -130,7 +133,10 @@ impl Broker<'_> {
             );
         };
         for number in 0.. {
-            let (client, _) = patiently(listener, PollFlags::IN, &self.stop, || listener.accept())?;
+            // under Landlock it is a unix socket, whose address `TcpListener` refuses
+            let client = TcpStream::from(patiently(listener, PollFlags::IN, &self.stop, || {
+                Ok(accept_next(listener)?)
+            })?);
             open.retain(|thread| !thread.is_finished());
             if number == self.connections_max {
                 refuse(format!("{number} connections"));

@@ -16,7 +16,7 @@ use crate::{
     build_seed::names,
     file_copy::copy_file,
     git_words::has,
-    sandbox::{Access, Mount},
+    sandbox::{Access, Job, Mount},
 };
 
 const COPY: &str = "git";
@@ -134,6 +134,29 @@ impl GitQuarantine {
                 .map(|path| Mount::same(path, Access::Read)),
         );
         mounts
+    }
+
+    /// For a sandbox that cannot show it in that place: Git's variables lead to the copy.
+    pub(crate) fn lend_by_name(&self, job: &mut Job, tree: &Path) -> io::Result<()> {
+        let (copy, own) = (self.copy(), self.copy().join(&self.own));
+        std::os::unix::fs::symlink(self.common.join("objects"), self.place.join(REAL_OBJECTS))?;
+        for name in ["info/exclude", "info/attributes", "shallow"] {
+            if let Ok(mut file) = File::open(self.common.join(name)) {
+                copy_file(&mut file, &copy.join(name))?;
+            }
+        }
+        if own != copy {
+            fs::write(own.join("commondir"), copy.as_os_str().as_encoded_bytes())?;
+        }
+        job.mounts.extend([
+            Mount::same(&self.common, Access::Read),
+            Mount::same(copy, Access::Write),
+        ]);
+        job.env.extend(
+            [("GIT_DIR", own.as_path()), ("GIT_WORK_TREE", tree)]
+                .map(|(name, path)| (name.to_owned(), path.display().to_string())),
+        );
+        Ok(())
     }
 
     /// Writes what the command changed into the real directory, and says what it did not. `is_live` is false after a crash.

@@ -21,6 +21,7 @@ mod limits;
 mod masks;
 #[cfg(not(target_os = "linux"))]
 mod no_write_watch;
+mod offspring;
 mod output_buffer;
 mod outside;
 mod probe;
@@ -63,12 +64,13 @@ pub use limits::CommandLimits;
 pub(crate) use masks::Masks;
 #[cfg(not(target_os = "linux"))]
 pub(crate) use no_write_watch::NoWriteWatch as WriteWatch;
+use offspring::Offspring;
 use process::PreparedCommand;
 pub use process::ServerProcess;
 pub use reexec::reexec_main_if_child;
 pub(crate) use resident::ResidentProcess;
 use services::Services;
-pub(crate) use services::is_listening;
+pub(crate) use services::{accept_next, is_listening};
 use watchdog::Watchdog;
 #[cfg(target_os = "linux")]
 pub(crate) use write_watch::WriteWatch;
@@ -101,6 +103,43 @@ impl Tier {
         &[Self::Bubblewrap, Self::Landlock]
     };
 
+    /// Whether a job can be kept from single files and directories of the project, and from writing it.
+    pub const fn can_hide_files(self) -> bool {
+        matches!(self, Self::Bubblewrap | Self::Landlock | Self::Seatbelt)
+    }
+
+    /// Whether a job can reach listed hosts, and no others.
+    pub const fn has_proxy(self) -> bool {
+        matches!(
+            self,
+            Self::Bubblewrap | Self::Landlock | Self::Pod | Self::Seatbelt
+        )
+    }
+
+    /// Whether a job can create and delete entries at the project's top, beside those that it may not write.
+    pub const fn can_write_top(self) -> bool {
+        !matches!(self, Self::Landlock)
+    }
+
+    /// Whether a job's ports are those of the machine, so that it needs a grant to reach its own server.
+    pub const fn shares_loopback(self) -> bool {
+        matches!(self, Self::Seatbelt)
+    }
+
+    /// What it lacks beside bubblewrap.
+    pub const fn limits(self) -> &'static str {
+        match self {
+            Self::Landlock => {
+                "commands cannot create files at the project's top or beside a private file, and are refused under a policy's file rules"
+            }
+            Self::Seatbelt => {
+                "commands share /tmp and the ports of this machine, and are refused under a policy's file rules"
+            }
+            Self::Unsandboxed => "commands can read and write all that you can",
+            Self::Bubblewrap | Self::Pod | Self::Container | Self::None => "",
+        }
+    }
+
     /// The name in results and records.
     pub fn name(self) -> &'static str {
         match self {
@@ -131,6 +170,13 @@ pub(crate) struct Sandbox {
     scripts: PathBuf,
     limits: CommandLimits,
     cancelled: Cancellation,
+}
+
+/// What lives as long as a command, and is dropped after it.
+#[derive(Debug, Default)]
+pub(crate) struct Companions {
+    services: Option<Services>,
+    _offspring: Option<Offspring>,
 }
 
 /// Where a sandbox is wanted.
@@ -327,7 +373,7 @@ impl Sandbox {
     /// # Errors
     /// [`Error::NoSandbox`] below policy; an I/O error when the program cannot be started; [`Error::Cancelled`].
     pub(crate) fn run(&self, job: &Job, progress: &dyn Fn(&str)) -> Result<Finished> {
-        let (command, services) = self.prepare(job)?;
+        let (command, companions) = self.prepare(job)?;
 
         let mut finished = process::run(
             command,
@@ -339,7 +385,7 @@ impl Sandbox {
         )?;
         finished
             .accesses
-            .extend(services.iter().flat_map(Services::take_records));
+            .extend(companions.services.iter().flat_map(Services::take_records));
         self.explain_limits(&mut finished);
         Ok(finished)
     }
@@ -361,11 +407,12 @@ impl Sandbox {
 
     /// Starts a job and leaves it running, without services.
     pub(crate) fn start(&self, job: &Job) -> Result<ServerProcess> {
-        let (command, _) = self.prepare(&Job {
+        let (command, companions) = self.prepare(&Job {
             services: Vec::new(),
             ..job.clone()
         })?;
-        process::start(command, Stdio::piped(), &self.limits).map(ServerProcess)
+        process::start(command, Stdio::piped(), &self.limits)
+            .map(|child| ServerProcess(child, companions))
     }
 
     /// Starts a job that answers requests, and ends after `idle` without one.
@@ -385,8 +432,7 @@ impl Sandbox {
         )
     }
 
-    /// The command, and the services that have to live as long as it does.
-    fn prepare(&self, job: &Job) -> Result<(PreparedCommand, Option<Services>)> {
+    fn prepare(&self, job: &Job) -> Result<(PreparedCommand, Companions)> {
         let is_fenced = matches!(self.tier, Tier::Bubblewrap | Tier::Landlock);
         let forwards = is_fenced && !job.services.is_empty();
         let ports = Vec::from_iter(std::collections::BTreeSet::from_iter(
@@ -406,12 +452,25 @@ impl Sandbox {
             services: way_out.as_ref().map(|it| (it.as_raw_fd(), ports)),
         };
         let mut command = self.command(job, openings)?;
-        command.inherited.extend(way_out.into_iter().chain(broker));
+        command.inherited.extend(
+            way_out
+                .into_iter()
+                .chain(broker.filter(|_| self.tier != Tier::Seatbelt)),
+        );
+        // bubblewrap has processes of its own, which end with its first; a container's are not ours
+        let has_own_processes = matches!(self.tier, Tier::Bubblewrap | Tier::Container);
+        let offspring = (!has_own_processes).then(|| Offspring::of(&mut command.command));
         #[cfg(target_os = "linux")]
         if let Some(socket) = job.write_watch.clone().filter(|_| self.can_watch_writes()) {
             write_watch::announce_writes(&mut command.command, socket);
         }
-        Ok((command, services))
+        Ok((
+            command,
+            Companions {
+                services,
+                _offspring: offspring,
+            },
+        ))
     }
 
     /// A watched program gains no privileges, which a setuid bubblewrap needs; a container's processes are not ours.

@@ -43,6 +43,9 @@ pub enum Grant {
 }
 
 impl Grant {
+    /// Stands for each port in [`Self::Service`]. It has an effect only where the sandbox has no loopback of its own.
+    pub const ALL_PORTS: u16 = 0;
+
     /// The grant that remembers a need. Leaving the sandbox has none.
     #[must_use]
     pub fn of_need(need: &Need) -> Option<Self> {
@@ -61,6 +64,9 @@ impl Grant {
     /// What is wrong with the text.
     pub fn service(text: &str) -> Result<Self, String> {
         let (host, port) = text.trim().rsplit_once(':').unwrap_or_default();
+        if port == "*" && is_loopback(host) {
+            return Ok(Self::Service(Self::ALL_PORTS));
+        }
         match port.parse() {
             Ok(_) if !is_loopback(host) => Err(format!(
                 "{text} is not on localhost; forward it to a port of localhost, and name that"
@@ -100,6 +106,10 @@ impl Grant {
     /// What it lets project code do, for the person who is asked.
     pub fn consequence(&self) -> String {
         match self {
+            Self::Service(Self::ALL_PORTS) => {
+                "connect to every port of this machine, also to your databases and other servers"
+                    .to_owned()
+            }
             Self::Service(port) => Need::Service(*port).consequence(),
             Self::Need(need) => need.consequence(),
             Self::Skip(test) => format!("skip or exclude {test}"),
@@ -121,6 +131,7 @@ impl Grant {
 impl fmt::Display for Grant {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Service(Self::ALL_PORTS) => formatter.write_str("service localhost:*"),
             Self::Service(port) => write!(formatter, "service localhost:{port}"),
             Self::Variable(name) => write!(formatter, "variable {name}"),
             Self::Prefix(words) => write!(formatter, "prefix {}", words.join(" ")),

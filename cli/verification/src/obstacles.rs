@@ -34,6 +34,10 @@ const NO_HEX: [&str; 3] = [
 pub trait HostMachine {
     /// True where commands use a network as it is, without grants.
     fn has_network(&self) -> bool;
+    /// True where a command needs a grant to reach a server that it has started itself.
+    fn shares_loopback(&self) -> bool {
+        false
+    }
     fn is_listening(&self, port: u16) -> bool;
     /// Says whether the person's shell sets a variable that the sandbox does not have.
     fn withholds(&self, variable: &str) -> bool;
@@ -222,6 +226,18 @@ pub fn connection(
         return (standing != GrantStanding::Granted)
             .then(|| Blocked::needing(cause, grant, standing));
     }
+    let all = Grant::Service(Grant::ALL_PORTS);
+    if machine.shares_loopback() && !is_database && machine.standing(&all) != GrantStanding::Granted
+    {
+        let cause = format!(
+            "the sandbox may not connect to localhost:{port}, where a test may have started its own server"
+        );
+        let standing = machine.standing(&all);
+        return Some(Blocked {
+            is_certain: false,
+            ..Blocked::needing(cause, all, standing)
+        });
+    }
     Some(Blocked {
         is_certain: is_database || standing == GrantStanding::Granted,
         ..Blocked::new(
@@ -272,6 +288,8 @@ fn missing_in_shell(output: &str) -> impl Iterator<Item = &str> {
         ": not found",
         ": command not found",
         ": No such file or directory",
+        ": Permission denied",
+        ": Operation not permitted",
     ];
     let lines = output
         .lines()
@@ -281,7 +299,11 @@ fn missing_in_shell(output: &str) -> impl Iterator<Item = &str> {
 
 /// The paths in `could not read file "/etc/shop/key.pem": no such file or directory`.
 fn unread_files(output: &str) -> impl Iterator<Item = &str> {
-    let ends = ["\": no such file or directory", "\": permission denied"];
+    let ends = [
+        "\": no such file or directory",
+        "\": permission denied",
+        "\": not owner",
+    ];
     let begins = output
         .lines()
         .filter_map(move |line| ends.iter().find_map(|end| line.split_once(end)));

@@ -12,7 +12,6 @@ use crate::{
     Attendance, Grant, ToolCall,
     error::{Error, Result},
     path::WorkspacePath,
-    sandbox::Tier,
     walk::{WalkFilter, walk},
 };
 
@@ -52,7 +51,7 @@ impl Executor {
         if (has_own_test || call.name == aiex_tool_calls::Evaluate::NAME)
             && !self.can_hide_private_files()
         {
-            return Err(Error::Blocked { said: "this sandbox cannot hide the project's private files from this code; write it to a test file, and run that".to_owned() });
+            return Err(Error::Blocked { said: "this sandbox cannot hide the project's private files from this code; aiex doctor shows the user how to get one that can".to_owned() });
         }
         for path in self.secrets_named_by(call) {
             self.with_deny_list(Vec::new())
@@ -85,9 +84,9 @@ impl Executor {
             })
     }
 
-    /// Only bubblewrap masks files. Elsewhere a command beside private files needs a yes.
+    /// Where the sandbox hides no files, a command beside private files needs a yes.
     pub(super) fn can_hide_private_files(&self) -> bool {
-        self.sandbox().tier() == Tier::Bubblewrap
+        self.sandbox().tier().can_hide_files()
             || !self.has_denied_file(true)
                 && self.secret_files().is_empty()
                 && !self.has_private_history()
@@ -104,7 +103,7 @@ impl Executor {
         let named = words.filter_map(|word| closed(word.trim_start_matches("./")));
         let mut remarks =
             Vec::from_iter(named.map(|error| format!("it looks empty or missing here; {error}")));
-        if !has_failed || !remarks.is_empty() || self.sandbox().tier() != Tier::Bubblewrap {
+        if !has_failed || !remarks.is_empty() || !self.sandbox().tier().can_hide_files() {
             return remarks;
         }
         let files = (!self.rules.restrictions.unreadable.is_empty()).then(|| self.files(true));
@@ -118,7 +117,7 @@ impl Executor {
         hidden.splice(..0, self.hides_history().then_some(".git"));
         if !hidden.is_empty() {
             remarks.push(format!(
-                "private files look empty here, which may be why it failed: {}",
+                "private files are hidden here, which may be why it failed: {}",
                 aiex_checkpoints::named(&hidden)
             ));
         }

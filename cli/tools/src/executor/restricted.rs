@@ -13,7 +13,7 @@ use crate::{
     access_log::AccessLog,
     error::{Error, Result},
     file_rules::FileRules,
-    sandbox::{Finished, Job, Masks, Mount, Tier},
+    sandbox::{Access, Finished, Job, Masks, Mount, Tier},
 };
 
 /// Forbidden files that one command is told of.
@@ -47,8 +47,7 @@ impl Executor {
     }
 
     fn uses_masks(&self) -> bool {
-        self.rules.are_binding
-            || !self.rules.is_empty() && self.sandbox().tier() == Tier::Bubblewrap
+        self.rules.are_binding || !self.rules.is_empty() && self.sandbox().tier().can_hide_files()
     }
 
     fn with_masks(&self, mut job: Job, masks: Option<&Masks>) -> Result<Job> {
@@ -56,7 +55,16 @@ impl Executor {
             self.take_history_from(&mut job);
         }
         if let Some(masks) = masks {
-            job.mounts = masks.over(&job.mounts, &self.empty_file()?);
+            let empty = self.empty_file()?;
+            job.mounts = masks.over(&job.mounts, &empty);
+            // such a file cannot be opened there, where it would look empty
+            for mount in job
+                .mounts
+                .iter_mut()
+                .filter(|mount| mount.from == empty && !self.sandbox().can_move_mounts())
+            {
+                *mount = Mount::same(&mount.to, Access::Hidden);
+            }
         }
         Ok(job)
     }
@@ -87,7 +95,8 @@ impl Executor {
 
     /// The mount of a copy of the project, followed by its masks.
     pub(super) fn masked_copy(&self, copy: Mount) -> Result<Vec<Mount>> {
-        if !self.uses_masks() {
+        // the copy has empty files in the place of unreadable ones
+        if !self.uses_masks() || !self.rules.are_binding && !self.sandbox().can_move_mounts() {
             return Ok(vec![copy]);
         }
         Ok(self.masks(&copy.from)?.over(&[copy], &self.empty_file()?))
@@ -131,7 +140,8 @@ impl Executor {
                 }),
             };
         }
-        if tier != Tier::Bubblewrap {
+        // a verdict under the policy needs its closed sources to look empty
+        if self.rules.are_binding && !self.sandbox().can_move_mounts() {
             return Err(Error::Unenforceable {
                 reason: format!(
                     "rules about files need bubblewrap, and the sandbox is `{}`",

@@ -12,7 +12,7 @@ use crate::{
     ToolCall,
     file_rules::FileRules,
     mixfile,
-    sandbox::{Access, Job, Mount, Tier},
+    sandbox::{Access, Job, Mount},
 };
 
 /// They run no more of the project than a verdict does.
@@ -143,7 +143,7 @@ impl Executor {
     pub(super) fn hides_history(&self) -> bool {
         self.rules.guards_history
             && (self.rules.closes_history
-                || self.sandbox().tier() == Tier::Bubblewrap && self.has_private_history())
+                || self.sandbox().tier().can_hide_files() && self.has_private_history())
     }
 
     /// True when a commit or the index may hold a file of the deny list, also one that was removed long ago.

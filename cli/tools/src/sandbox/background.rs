@@ -66,7 +66,7 @@ impl Sandbox {
         let published = published.map(PublishedPort::open).transpose()?;
         let (published, way_in): (Option<PublishedPort>, Option<OwnedFd>) = published.unzip();
         job.published = way_in.as_ref().map(AsRawFd::as_raw_fd).zip(port);
-        let (mut prepared, services) = self.prepare(&job)?;
+        let (mut prepared, companions) = self.prepare(&job)?;
         prepared.inherited.extend(way_in);
         let (output, written) = io::pipe().map_err(failed)?;
         prepared
@@ -92,9 +92,8 @@ impl Sandbox {
         );
         let published = Arc::clone(&process.published);
         let keep = move || {
-            let _services = services;
             let child = match process::spawn(prepared, Stdio::null(), &watchdog.limits) {
-                Ok(child) => ServerProcess(child),
+                Ok(child) => ServerProcess(child, companions),
                 Err(error) => return drop(tell.send(Err(error))),
             };
             tell.send(Ok(())).ok();

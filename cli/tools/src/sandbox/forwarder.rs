@@ -38,7 +38,6 @@ const VARIABLES: [&str; 4] = ["HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_
 
 #[cfg(target_os = "linux")]
 const RECEIVING: RecvFlags = RecvFlags::CMSG_CLOEXEC;
-/// No tier of another system sends sockets.
 #[cfg(not(target_os = "linux"))]
 const RECEIVING: RecvFlags = RecvFlags::empty();
 
@@ -59,10 +58,7 @@ impl Openings {
         if let Some(descriptor) = self.proxy {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
             send_socket(&inherited(descriptor), 0, &listener)?;
-            let proxy = format!("http://{}", listener.local_addr()?);
-            command
-                .envs(VARIABLES.map(|name| (name, &proxy)))
-                .env("NODE_USE_ENV_PROXY", "1");
+            name_proxy(command, listener.local_addr()?.port());
         }
         Ok(())
     }
@@ -87,6 +83,13 @@ impl Openings {
             rustix::net::Shutdown::Both,
         )?)
     }
+}
+
+pub(super) fn name_proxy(command: &mut Command, port: u16) {
+    let proxy = format!("http://127.0.0.1:{port}");
+    command
+        .envs(VARIABLES.map(|name| (name, &proxy)))
+        .env("NODE_USE_ENV_PROXY", "1");
 }
 
 /// The same job, begun by the forwarder.

@@ -26,9 +26,9 @@ use landlock::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    forwarder::Openings,
+    forwarder::{Openings, name_proxy, send_socket},
     job::{self, Job},
-    process::PreparedCommand,
+    process::{PreparedCommand, inherited},
     reexec::require_reexec,
     seccomp::{Sockets, filters},
 };
@@ -51,6 +51,8 @@ const ENTRIES_MAX: usize = 4096;
 
 /// The compiled `loopback.c`.
 pub(super) const LOOPBACK: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/loopback.so"));
+/// On the private loopback; no service is forwarded below 1024.
+const PROXY_PORT: u16 = 1023;
 const PRELOAD: &str = "LD_PRELOAD";
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -109,30 +111,14 @@ pub(super) fn command(
         fence.preloaded.extend(preloaded.into_iter().map(|it| it.1));
         fence.network = Some(format!("aiex-{}", unique_name()));
     }
-    let is_hidden =
-        |mount: &&job::Mount| matches!(mount.access, job::Access::Hidden | job::Access::Empty);
-    let hidden: Vec<&Path> = job
-        .mounts
-        .iter()
-        .filter(is_hidden)
-        .map(|mount| mount.to.as_path())
-        .collect();
-    for mount in &job.mounts {
+    for (at, mount) in job.mounts.iter().enumerate() {
         if mount.from != mount.to {
             return Err(Error::NoSandbox {
                 remedy: "aiex doctor shows how to get a sandbox here",
                 reason: "the Landlock sandbox cannot mount a directory at another path".into(),
             });
         }
-        match mount.access {
-            job::Access::Read => fence.readable.push(mount.to.clone()),
-            job::Access::Write => fence.writable.push(mount.to.clone()),
-            job::Access::Hidden | job::Access::Empty => {}
-            job::Access::WriteUnprotected if fence.is_pod => fence.writable.push(mount.to.clone()),
-            job::Access::WriteUnprotected => {
-                fence.lend_beside(&hidden, &mount.to).map_err(failed)?;
-            }
-        }
+        fence.lend(mount, &job.mounts[at + 1..]).map_err(failed)?;
     }
     let text = serde_json::to_string(&fence).map_err(|error| failed(error.into()))?;
     let mut command = Command::new("/proc/self/exe");
@@ -149,17 +135,36 @@ pub(super) fn command(
 }
 
 impl Fence {
-    /// Lends a directory without what tools never write, and without what is hidden.
-    fn lend_beside(&mut self, hidden: &[&Path], directory: &Path) -> std::io::Result<()> {
-        let found = entries(directory)?;
-        if hidden.is_empty() {
-            self.readable.push(directory.to_owned());
-        } else {
-            self.listable.push(directory.to_owned());
-            self.readable.extend(entries_beside(hidden, found.clone())?);
+    /// Lends it without the parts that `later` mounts hide or make read-only.
+    fn lend(&mut self, mount: &job::Mount, later: &[job::Mount]) -> std::io::Result<()> {
+        use job::Access::{Empty, Hidden, Read, Write, WriteUnprotected};
+        let place = &mount.to;
+        let parts = |kinds: &[job::Access]| {
+            let inside = later
+                .iter()
+                .filter(|part| kinds.contains(&part.access) && part.to.starts_with(place));
+            Vec::from_iter(inside.map(|part| part.to.as_path()))
+        };
+        if matches!(mount.access, Hidden | Empty) {
+            return Ok(());
         }
+        if self.is_pod && mount.access == WriteUnprotected {
+            self.writable.push(place.clone());
+            return Ok(());
+        }
+        let hidden = parts(&[Hidden, Empty]);
+        if !hidden.is_empty() && !hidden.contains(&place.as_path()) {
+            self.listable.push(place.clone());
+        }
+        self.readable
+            .extend(entries_beside(&hidden, vec![place.clone()])?);
+        let written = match mount.access {
+            Write => vec![place.clone()],
+            WriteUnprotected => unprotected(entries(place)?),
+            Read | Hidden | Empty => Vec::new(),
+        };
         self.writable
-            .extend(entries_beside(hidden, unprotected(found))?);
+            .extend(entries_beside(&parts(&[Hidden, Empty, Read]), written)?);
         Ok(())
     }
 }
@@ -214,12 +219,24 @@ pub(super) fn become_command(text: &str) -> String {
     let mut command = Command::new(&fence.program);
     if let Some(network) = &fence.network {
         // behind the fence, as Landlock lets it connect only to abstract sockets of its own
-        let opened = fence.openings.open_services(|port| {
-            let name = SocketAddr::from_abstract_name(format!("{network}:{port:05}"))?;
-            Ok(vec![UnixListener::bind_addr(&name)?.into()])
-        });
-        if let Err(error) = opened {
+        let listen = |port: u16| {
+            UnixListener::bind_addr(&SocketAddr::from_abstract_name(format!(
+                "{network}:{port:05}"
+            ))?)
+        };
+        if let Err(error) = fence
+            .openings
+            .open_services(|port| Ok(vec![listen(port)?.into()]))
+        {
             return format!("forwarding services: {error}");
+        }
+        if let Some(broker) = fence.openings.proxy {
+            if let Err(error) = listen(PROXY_PORT)
+                .and_then(|listener| send_socket(&inherited(broker), 0, &listener))
+            {
+                return format!("starting the proxy: {error}");
+            }
+            name_proxy(&mut command, PROXY_PORT);
         }
         command
             .env("AIEX_LOOPBACK", network)

@@ -66,7 +66,7 @@ impl PreparedCommand {
 
 /// A program that goes on running, with pipes for all three streams. It ends with its offspring when this is dropped.
 #[derive(Debug)]
-pub struct ServerProcess(pub Child);
+pub struct ServerProcess(pub Child, pub(super) super::Companions);
 
 impl Drop for ServerProcess {
     fn drop(&mut self) {

@@ -43,6 +43,37 @@ pub(super) fn family(leader: u32) -> Vec<ProcessUse> {
     }
 }
 
+/// The processes that were started with `NAME=VALUE` in their environment.
+pub(super) fn with_variable(setting: &str) -> Vec<i32> {
+    if cfg!(target_os = "linux") {
+        let has_it = |entry: fs::DirEntry| {
+            let pid = entry.file_name().to_str()?.parse().ok()?;
+            let environment = fs::read(entry.path().join("environ")).ok()?;
+            environment
+                .split(|byte| *byte == 0)
+                .any(|found| found == setting.as_bytes())
+                .then_some(pid)
+        };
+        return entries("/proc".into()).filter_map(has_it).collect();
+    }
+    let listed = Command::new("/bin/ps")
+        .args(["-xEww", "-o", "pid=", "-o", "command="])
+        .output();
+    let listed = listed.map(|output| output.stdout).unwrap_or_default();
+    let has_it = |line: &str| {
+        let mut words = line.split_whitespace();
+        words
+            .next()?
+            .parse()
+            .ok()
+            .filter(|_| words.any(|word| word == setting))
+    };
+    String::from_utf8_lossy(&listed)
+        .lines()
+        .filter_map(has_it)
+        .collect()
+}
+
 /// The files that a process holds open; none without `/proc`.
 pub(super) fn open_files(process: &ProcessUse) -> impl Iterator<Item = fs::Metadata> {
     entries(format!("/proc/{}/fd", process.pid)).filter_map(|it| fs::metadata(it.path()).ok())

@@ -50,7 +50,6 @@ pub(crate) struct ResidentReply {
 
 struct Conversation {
     process: ServerProcess,
-    services: Option<Services>,
     watchdog: Watchdog,
     input: File,
     /// Both outputs, in the order they were written.
@@ -130,13 +129,13 @@ impl Drop for ResidentProcess {
 impl Conversation {
     fn start(sandbox: &Sandbox, job: &Job, mark: String) -> Result<Self> {
         let failed = |error| Error::io("starting the project's VM", error);
-        let (mut prepared, services) = sandbox.prepare(job)?;
+        let (mut prepared, companions) = sandbox.prepare(job)?;
         let (output, written) = io::pipe().map_err(failed)?;
         let (read, input) = io::pipe().map_err(failed)?;
         let errors = written.try_clone().map_err(failed)?;
         prepared.command.stdout(written).stderr(errors);
         let child = process::spawn(prepared, Stdio::from(read), &sandbox.limits)?;
-        let process = ServerProcess(child);
+        let process = ServerProcess(child, companions);
         let [input, output] = [OwnedFd::from(input), output.into()].map(File::from);
         for pipe in [&input, &output] {
             rustix::io::ioctl_fionbio(pipe, true).map_err(|errno| failed(errno.into()))?;
@@ -144,7 +143,6 @@ impl Conversation {
         Ok(Self {
             watchdog: sandbox.watchdog(job),
             process,
-            services,
             input,
             output,
             partial: Vec::new(),
@@ -205,6 +203,8 @@ impl Conversation {
             stderr: String::new(),
             duration_ms: stopwatch.elapsed_ms(),
             accesses: self
+                .process
+                .1
                 .services
                 .iter()
                 .flat_map(Services::take_records)

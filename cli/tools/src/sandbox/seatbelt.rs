@@ -1,19 +1,24 @@
 //! The Seatbelt tier of macOS: `sandbox-exec` with a profile that is a pure function of the job.
 //!
 //! A later rule wins over an earlier one, as a later mount does. Paths are parameters, never a part of the profile's text.
-//! There is no private loopback: a command may listen on this machine's, and connect to granted ports only.
+//! There is no private loopback: a command may listen on this machine's, and connect only to granted ports and its proxy.
 
 use std::{
     ffi::OsString,
+    net::{Ipv4Addr, TcpListener},
     path::{Path, PathBuf},
     process::Command,
 };
 
 use super::{
+    forwarder::{name_proxy, send_socket},
     job::{Access, Job},
     process::PreparedCommand,
 };
-use crate::error::{Error, Result};
+use crate::{
+    Grant,
+    error::{Error, Result},
+};
 
 const PROGRAM: &str = "/usr/bin/sandbox-exec";
 /// What every command may do.
@@ -37,7 +42,15 @@ pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
     }
     // rules match real paths: /private/var, not /var
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    let profile = SeatbeltProfile::of(job, [home, scratch], real);
+    let proxy = job.broker.as_ref().map(|broker| {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        send_socket(broker, 0, &listener)?;
+        Ok(listener.local_addr()?.port())
+    });
+    let proxy = proxy
+        .transpose()
+        .map_err(|error: std::io::Error| Error::io("starting the proxy", error))?;
+    let profile = SeatbeltProfile::of(job, [home, scratch], proxy, real);
     let mut command = Command::new(PROGRAM);
     for (number, path) in profile.paths.iter().enumerate() {
         let mut parameter = OsString::from(format!("P{number}="));
@@ -50,7 +63,12 @@ pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
         .args(&job.arguments)
         .env_clear()
         .envs(job.env.iter().cloned())
+        // Apple's `git` and `cc` keep there which programs they start; the person's own copy stays as it is
+        .env("xcrun_db", scratch.join("xcrun_db"))
         .current_dir(&job.directory);
+    if let Some(port) = proxy {
+        name_proxy(&mut command, port);
+    }
     Ok(PreparedCommand {
         command,
         inherited: Vec::new(),
@@ -58,22 +76,32 @@ pub(super) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
 }
 
 impl SeatbeltProfile {
-    fn of(job: &Job, own: [&Path; 2], real: impl Fn(&Path) -> PathBuf) -> Self {
+    fn of(job: &Job, own: [&Path; 2], proxy: Option<u16>, real: impl Fn(&Path) -> PathBuf) -> Self {
         let mut profile = Self {
             text: BASE.to_owned(),
             paths: Vec::new(),
         };
         if job.sees_machine {
             profile.text.push_str("(allow file-read*)\n");
-            return profile;
         }
-        let own = own.map(|path| (path, Access::Write));
+        let own = own
+            .map(|path| (path, Access::Write))
+            .into_iter()
+            .filter(|_| !job.sees_machine);
         let mounts = job.mounts.iter().map(|it| (it.to.as_path(), it.access));
-        for (path, access) in own.into_iter().chain(mounts) {
+        for (path, access) in own.chain(mounts) {
             profile.lend(&real(path), access);
         }
+        if job.sees_machine {
+            return profile;
+        }
         profile.text.push_str(LISTEN);
-        for port in &job.services {
+        for port in job.services.iter().chain(&proxy) {
+            let port = if *port == Grant::ALL_PORTS {
+                "*".to_owned()
+            } else {
+                port.to_string()
+            };
             let rule = format!("(allow network-outbound (remote ip \"localhost:{port}\"))\n");
             profile.text.push_str(&rule);
         }
@@ -124,7 +152,7 @@ mod tests {
     fn shown(job: &Job) -> String {
         let real = |path: &Path| Path::new("/private").join(path.strip_prefix("/").unwrap());
         let own = ["/var/home", "/var/tmp"].map(Path::new);
-        let profile = SeatbeltProfile::of(job, own, real);
+        let profile = SeatbeltProfile::of(job, own, job.is_command.then_some(50_000), real);
         let paths = profile.paths.iter().enumerate();
         let paths: String = paths
             .map(|(number, path)| format!("P{number} = {}\n", path.display()))
@@ -150,12 +178,82 @@ mod tests {
     }
 
     #[test]
-    fn a_version_manager_reads_everything_and_does_nothing_else() {
+    fn a_version_manager_reads_all_but_what_is_hidden_and_opens_no_port() {
         let job = Job {
             sees_machine: true,
             services: vec![5432],
+            mounts: vec![
+                Mount::same("/keys", Access::Hidden),
+                Mount::same("/scratch", Access::Write),
+            ],
             ..Job::default()
         };
-        assert_eq!(shown(&job), "(allow file-read*)\n");
+        let expected = r#"P0 = /private/keys
+P1 = /private/scratch
+(allow file-read*)
+(deny file-read-data file-write* (subpath (param "P0")))
+(allow file-read* file-read-data file-write* (subpath (param "P1")))
+"#;
+        assert_eq!(shown(&job), expected);
+    }
+
+    #[test]
+    fn a_job_connects_only_to_its_services_and_its_proxy() {
+        for (services, has_proxy, expected) in [
+            (vec![], false, ""),
+            (vec![5432], true, "5432 50000"),
+            (vec![Grant::ALL_PORTS], false, "*"),
+        ] {
+            let text = shown(&Job {
+                services,
+                is_command: has_proxy,
+                ..Job::default()
+            });
+            let ports = text.lines().filter_map(|line| {
+                line.strip_prefix("(allow network-outbound (remote ip \"localhost:")?
+                    .split('"')
+                    .next()
+            });
+            assert_eq!(Vec::from_iter(ports).join(" "), expected);
+            assert_eq!(
+                text.matches("network-outbound").count(),
+                expected.split_whitespace().count()
+            );
+        }
+    }
+
+    #[test]
+    fn a_job_that_only_reads_cannot_write_the_project_or_read_a_private_file() {
+        let mounts = vec![
+            Mount::same("/shop", Access::Read),
+            Mount::same("/shop/.env", Access::Hidden),
+        ];
+        let text = shown(&Job {
+            mounts,
+            ..Job::default()
+        });
+        let last = |path: &str| {
+            text.lines()
+                .rfind(|line| line.contains(&format!("(subpath (param \"{path}\"))")))
+                .unwrap()
+        };
+        assert!(
+            text.contains("P2 = /private/shop\nP3 = /private/shop/.env\n"),
+            "{text}"
+        );
+        assert!(
+            last("P2").starts_with("(deny file-write*")
+                && last("P3").starts_with("(deny file-read-data file-write*")
+        );
+    }
+
+    #[test]
+    fn each_rule_of_the_system_has_its_reason() {
+        let lines = Vec::from_iter(BASE.lines());
+        for pair in lines.windows(2).filter(|pair| pair[1].starts_with('(')) {
+            assert!(pair[0].starts_with("; "), "{}", pair[1]);
+        }
+        assert!(!BASE.contains("network"));
+        assert_eq!(BASE.matches('(').count(), BASE.matches(')').count());
     }
 }

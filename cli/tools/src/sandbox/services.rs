@@ -107,7 +107,7 @@ fn accept(
     let sockets: Vec<&OwnedFd> = listeners.iter().map(|(_, socket)| socket).collect();
     while let Some(index) = ready(&sockets, stop)? {
         let (port, listener) = &listeners[index];
-        let Ok(client) = accept_one(listener) else {
+        let Ok(client) = accept_next(listener) else {
             continue;
         };
         relays.retain(ForwardedConnection::is_open);
@@ -121,7 +121,7 @@ fn accept(
 }
 
 /// The listener may be a unix socket, whose addresses the standard library's `TcpListener` refuses.
-fn accept_one(listener: &OwnedFd) -> rustix::io::Result<OwnedFd> {
+pub(crate) fn accept_next(listener: &OwnedFd) -> rustix::io::Result<OwnedFd> {
     #[cfg(target_os = "linux")]
     return rustix::net::accept_with(listener, rustix::net::SocketFlags::CLOEXEC);
     #[cfg(not(target_os = "linux"))]

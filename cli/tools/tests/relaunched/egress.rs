@@ -25,7 +25,7 @@ pub const TESTS: &[(&str, fn())] = &[
 ];
 
 /// Gives the port and the count of connections; ends with the program.
-fn server(answer: impl Fn(&TcpStream) -> Vec<u8> + Send + 'static) -> (u16, Arc<AtomicUsize>) {
+pub fn server(answer: impl Fn(&TcpStream) -> Vec<u8> + Send + 'static) -> (u16, Arc<AtomicUsize>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let (port, count) = (
         listener.local_addr().unwrap().port(),
@@ -41,7 +41,7 @@ fn server(answer: impl Fn(&TcpStream) -> Vec<u8> + Send + 'static) -> (u16, Arc<
     (port, count)
 }
 
-fn greet(mut stream: &TcpStream) -> Vec<u8> {
+pub fn greet(mut stream: &TcpStream) -> Vec<u8> {
     let _whatever = stream.read(&mut [0; 4096]);
     b"HTTP/1.1 200 OK\r\n\r\nwelcome".to_vec()
 }
@@ -77,7 +77,7 @@ fn serve_git(repository: &Path, stream: &TcpStream) -> Vec<u8> {
     [head.into_bytes(), git.wait_with_output().unwrap().stdout].concat()
 }
 
-fn allowing(host: &str, port: u16) -> Restrictions {
+pub fn allowing(host: &str, port: u16) -> Restrictions {
     Restrictions {
         hosts: vec![format!("{host}:{port}")],
         ..Restrictions::default()
@@ -217,11 +217,6 @@ fn lesser_tiers_fail_closed() {
         &open.shell(&rules, &fetch),
         ToolStatus::Denied,
         "needs a sandbox",
-    );
-    check_outcome(
-        &landlock.shell(&rules, &fetch),
-        ToolStatus::Failed,
-        "without a network",
     );
     assert_eq!(count.load(Ordering::SeqCst), 0);
     rules.unwritable.push(PathRule {

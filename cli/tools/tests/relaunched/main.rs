@@ -8,6 +8,7 @@
 )]
 
 mod egress;
+mod features;
 mod landlock;
 #[path = "../suite/project.rs"]
 mod project;
@@ -17,7 +18,11 @@ use libtest_mimic::{Arguments, Trial};
 fn main() -> std::process::ExitCode {
     aiex_tools::sandbox::reexec_main_if_child();
     let mut trials = Vec::new();
-    for (module, tests) in [("egress", egress::TESTS), ("landlock", landlock::TESTS)] {
+    for (module, tests) in [
+        ("egress", egress::TESTS),
+        ("features", features::TESTS),
+        ("landlock", landlock::TESTS),
+    ] {
         for (name, test) in tests {
             trials.push(Trial::test(format!("{module}::{name}"), move || {
                 test();

@@ -1,4 +1,5 @@
-//! Tries in the sandbox what a verdict needs: Elixir, `mix.exs`, the dependencies, the services. Compiles nothing.
+//! Tries in the sandbox what a verdict needs: Elixir, Git, temporary files, ports, `mix.exs`, the dependencies and the services.
+//! Compiles nothing of the project.
 
 use std::{collections::BTreeSet, path::Path, time::Duration};
 
@@ -18,11 +19,18 @@ const VERSIONS: &str = r#"IO.puts("Elixir #{System.version()} on OTP #{System.ot
 /// Connects to each pair of arguments, and prints the ports that answer.
 const CONNECT: &str = r##"for [host, port] <- Enum.chunk_every(System.argv(), 2),
   {:ok, _} <- [:gen_tcp.connect(to_charlist(host), String.to_integer(port), [], 2000)], do: IO.puts("#{host}:#{port}")"##;
+const OWN_SERVER: &str = r#"{:ok, socket} = :gen_tcp.listen(0, ip: {127, 0, 0, 1})
+{:ok, port} = :inet.port(socket)
+{:ok, _} = :gen_tcp.connect({127, 0, 0, 1}, port, [], 2000)"#;
+const TEMPORARY: &str = r#"file=$(mktemp) && echo a >"$file" && rm "$file" && echo a >"$TMPDIR/doctor" && rm "$TMPDIR/doctor""#;
+/// `--version` alone works also where Git cannot read a repository.
+const GIT: &str = r#"place=$(mktemp -d) && git init --quiet "$place" && git -C "$place" status >/dev/null && rm -rf "$place" && git --version"#;
+const C_COMPILER: &str = r#"place=$(mktemp -d) && cd "$place" && printf '#include <stdio.h>\nint main(void) { return 0; }\n' >a.c && cc a.c && make --version >/dev/null && rm -rf "$place""#;
 
 /// One thing that was tried: what was found, or what keeps verdicts from being given.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CheckupLine {
-    /// `elixir`, `mix`, `deps` or `service`.
+    /// `elixir`, `git`, `tmp`, `loopback`, `mix`, `deps`, `cc` or `service`.
     pub name: &'static str,
     pub found: Result<String, Obstacle>,
 }
@@ -48,7 +56,11 @@ impl Executor {
     fn try_everything(&self) -> Vec<(&'static str, Tried)> {
         let mut lines = vec![("elixir", self.versions())];
         let root = WorkspacePath::root();
-        if lines[0].1.is_err() || self.mix_project(&root).is_none() {
+        if lines[0].1.is_err() {
+            return lines;
+        }
+        lines.extend(self.try_machine());
+        if self.mix_project(&root).is_none() {
             return lines;
         }
         let text = match self.load_project(&root) {
@@ -67,12 +79,86 @@ impl Executor {
             Ok("mix.exs and the test configuration load".to_owned()),
         ));
         lines.push(("deps", dependencies(&facts)));
+        if self.has_c_dependency(&root) {
+            let tried = self.try_script(
+                C_COMPILER,
+                "a dependency has C code, and compiling fails",
+                "install a C compiler and make; on macOS: xcode-select --install",
+            );
+            lines.push((
+                "cc",
+                tried.map(|_| "a C program compiles in the sandbox".to_owned()),
+            ));
+        }
         lines.extend(
             self.try_services(&facts)
                 .into_iter()
                 .map(|found| ("service", found)),
         );
         lines
+    }
+
+    fn try_machine(&self) -> Vec<(&'static str, Tried)> {
+        let temporary = self.try_script(
+            TEMPORARY,
+            "no temporary file can be written",
+            "check the free space of the state directory",
+        );
+        let mut lines = vec![(
+            "tmp",
+            temporary.map(|_| "temporary files can be written in the sandbox".to_owned()),
+        )];
+        if self.search_path().find("git").is_some() {
+            let remedy = "install Git 2.31 or later outside of your home directory, or add its folder to read_outside in your config.toml";
+            let git = self.try_script(GIT, "Git fails", remedy);
+            lines.push((
+                "git",
+                git.map(|version| format!("{} works in the sandbox", version.trim())),
+            ));
+        }
+        let remedy = if self.sandbox().tier().shares_loopback() {
+            "if your tests start one, as with Bypass: aiex create grant service 'localhost:*'"
+        } else {
+            self.sandbox().remedy()
+        };
+        let server = self
+            .evaluate(&["-e", OWN_SERVER])
+            .map_err(|_| Blocked::new("a test cannot connect to a server that it starts", remedy));
+        lines.push((
+            "loopback",
+            server.map(|_| "a test can connect to a server that it starts".to_owned()),
+        ));
+        lines
+    }
+
+    fn try_script(&self, script: &str, failure: &str, remedy: &str) -> Tried {
+        let start = Start {
+            project: &WorkspacePath::root(),
+            program: Path::new("sh"),
+            words: &["-c", script].map(str::to_owned),
+            environment: "test",
+            limit: LIMIT,
+        };
+        let finished = self.run_job("sh", &self.project_job(&start)?)?;
+        if finished.succeeded() {
+            return Ok(finished.stdout);
+        }
+        let reason = telling_line(&finished.combined()).unwrap_or_else(|| finished.end());
+        Err(Blocked::new(
+            format!("{failure} in the sandbox: {reason}"),
+            remedy,
+        ))
+    }
+
+    fn has_c_dependency(&self, project: &WorkspacePath) -> bool {
+        let folder = self
+            .dependencies(project)
+            .map(|place| self.config.project_root.join(place.as_str()));
+        folder.is_some_and(|folder| {
+            crate::build_seed::names(&folder)
+                .iter()
+                .any(|name| folder.join(name).join("c_src").is_dir())
+        })
     }
 
     fn versions(&self) -> Tried {
@@ -142,6 +228,7 @@ impl Executor {
         wanted.extend(
             self.granted_ports()
                 .iter()
+                .filter(|port| **port != Grant::ALL_PORTS)
                 .map(|port| ("localhost", port.to_string())),
         );
         if wanted.is_empty() {

@@ -11,7 +11,7 @@ use crate::{
     egress::is_listed,
     error::{Error, Result},
     path::WorkspacePath,
-    sandbox::{Access, Mount, Tier},
+    sandbox::{Access, Mount},
 };
 
 const TIME_LIMIT: Duration = Duration::from_secs(40);
@@ -35,8 +35,8 @@ impl Executor {
     }
 
     fn check_page(&self) -> Result<()> {
-        if !matches!(self.sandbox().tier(), Tier::Bubblewrap | Tier::Pod) {
-            let reason = "a host allowlist needs bubblewrap".to_owned();
+        if !self.sandbox().tier().has_proxy() {
+            let reason = "a host allowlist needs a sandbox".to_owned();
             return Err(Error::Unenforceable { reason });
         }
         self.check_program("curl")

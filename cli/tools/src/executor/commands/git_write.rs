@@ -17,7 +17,7 @@ use crate::{
     git_words::{self, GitUse, has, makes_commits},
     lock::Lock,
     path::WorkspacePath,
-    sandbox::{Access, Job, Mount, Tier},
+    sandbox::{Access, Job, Mount},
     walk::{WalkFilter, walk},
 };
 
@@ -91,7 +91,12 @@ impl ProjectGit<'_> {
         let Some(setup) = self.git_setup() else {
             return false;
         };
-        let fits = self.tools.sandbox().tier() == Tier::Bubblewrap
+        let tier = self.tools.sandbox().tier();
+        let fits = tier.can_hide_files()
+            && (tier.can_write_top()
+                || commands
+                    .iter()
+                    .all(|(name, arguments)| leaves_tree(name, arguments)))
             && !self.tools.rules.are_binding
             && setup.top == self.tools.config.project_root
             && setup.is_imitated()
@@ -118,8 +123,7 @@ impl ProjectGit<'_> {
 
     /// They are read-only, so Git would stop halfway at one that it has to change.
     fn leaves_guarded_files(&self, job: Job, subcommand: &str, arguments: &[String]) -> bool {
-        let only_names_head = matches!(arguments, [option, _] if has("-c -b --create", option));
-        if has("add commit branch tag notes mv rm", subcommand) || only_names_head {
+        if leaves_tree(subcommand, arguments) || has("mv rm", subcommand) {
             return true;
         }
         let implied = match subcommand {
@@ -219,7 +223,13 @@ impl ProjectGit<'_> {
         );
         let quarantine = GitQuarantine::open(&place, &self.tools.git_directories())
             .map_err(|error| Error::io("copying Git's directory", error))?;
-        job.mounts.extend(quarantine.mounts());
+        if self.tools.sandbox().can_move_mounts() {
+            job.mounts.extend(quarantine.mounts());
+        } else {
+            quarantine
+                .lend_by_name(job, &self.tools.config.project_root)
+                .map_err(|error| Error::io("copying Git's directory", error))?;
+        }
         job.sees_history = true;
         Ok(LentGit {
             quarantine,
@@ -279,6 +289,11 @@ impl ProjectGit<'_> {
             .chain(places.iter().map(|it| Mount::same(it, Access::Read)))
             .collect()
     }
+}
+
+fn leaves_tree(subcommand: &str, arguments: &[String]) -> bool {
+    has("add commit branch tag notes", subcommand)
+        || matches!(arguments, [option, _] if has("-c -b --create", option))
 }
 
 impl LentGit {

@@ -161,8 +161,13 @@ impl Executor {
         let Some(home) = variable("HOME").and_then(|it| it.canonicalize().ok()) else {
             return Vec::new();
         };
-        let cache = variable("XDG_CACHE_HOME").unwrap_or_else(|| home.join(".cache"));
-        let caches = NIF_CACHES.map(|name| (Path::new(".cache").join(name), cache.join(name)));
+        // as Erlang's `filename:basedir` has it
+        let is_mac = cfg!(target_os = "macos");
+        let usual = Path::new(if is_mac { "Library/Caches" } else { ".cache" });
+        let cache = variable("XDG_CACHE_HOME")
+            .filter(|_| !is_mac)
+            .unwrap_or_else(|| home.join(usual));
+        let caches = NIF_CACHES.map(|name| (usual.join(name), cache.join(name)));
         let caches: Vec<_> = caches.into_iter().filter(|it| it.1.is_dir()).collect();
         let outside = self.workspace.outside();
         let outside =
@@ -195,7 +200,13 @@ impl Executor {
     /// The granted services that answer; the others refuse a connection inside as they do outside.
     pub(super) fn services(&self) -> Vec<u16> {
         let mut ports = self.granted_ports();
-        ports.retain(|port| is_listening(*port));
+        ports.retain(|port| {
+            if *port == Grant::ALL_PORTS {
+                self.shares_loopback()
+            } else {
+                is_listening(*port)
+            }
+        });
         ports
     }
 
@@ -287,6 +298,10 @@ impl Executor {
 }
 
 impl HostMachine for Executor {
+    fn shares_loopback(&self) -> bool {
+        self.sandbox().tier().shares_loopback()
+    }
+
     fn has_network(&self) -> bool {
         matches!(
             self.sandbox().tier(),
@@ -327,7 +342,17 @@ impl HostMachine for Executor {
     fn standing(&self, grant: &Grant) -> GrantStanding {
         let (rules, written) = (&self.rules.restrictions.ungranted, grant.to_string());
         let answers = self.grants();
-        match rules.iter().find(|rule| rule.covers(&written)) {
+        // all ports include each that a rule names
+        let is_all_ports = *grant == Grant::Service(Grant::ALL_PORTS);
+        let names_service = |rule: &aiex_contract::PathRule| {
+            rule.paths
+                .iter()
+                .any(|pattern| pattern.starts_with("service") || pattern.starts_with('*'))
+        };
+        match rules
+            .iter()
+            .find(|rule| rule.covers(&written) || is_all_ports && names_service(rule))
+        {
             Some(rule) => GrantStanding::Forbidden(rule.explanation.clone()),
             None if answers.granted.contains(grant) => GrantStanding::Granted,
             None if answers.declined.contains(grant) => GrantStanding::Declined,

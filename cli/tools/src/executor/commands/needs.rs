@@ -14,7 +14,7 @@ use crate::{
     error::{Error, Result},
     git_setup::from_home,
     git_words::has,
-    sandbox::{Access, Job, Mount, Tier},
+    sandbox::{Access, Job, Mount},
 };
 
 /// They are of no use without the person's login or daemon.
@@ -80,9 +80,7 @@ impl Executor {
                 None
             }
             Need::Service(port) if self.granted_ports().contains(port) => None,
-            Need::Host(_) | Need::Hex if self.sandbox().tier() != Tier::Bubblewrap => {
-                Some(Need::Outside)
-            }
+            Need::Host(_) | Need::Hex if !self.sandbox().tier().has_proxy() => Some(Need::Outside),
             Need::Host(host) if is_listed(host, &self.rules.restrictions.hosts) => None,
             _ => Some(need),
         });

@@ -10,7 +10,7 @@ use crate::{
     access_log::AccessLog,
     egress::{HexRepository, brokered, unlisted_loopback},
     error::{Error, Result},
-    sandbox::{Access, Finished, Job, Mount, Tier},
+    sandbox::{Access, Finished, Job, Mount},
 };
 
 /// Failed connections that the output tells of; the records have all.
@@ -25,18 +25,11 @@ impl Executor {
         trail: &mut AccessLog,
     ) -> Result<Finished> {
         let (line, hosts) = (argv.join(" "), &self.hosts());
-        match self.sandbox().tier() {
-            Tier::Bubblewrap | Tier::Pod => {}
-            Tier::Container | Tier::Unsandboxed => {
-                return Err(Error::Unenforceable {
-                    reason: "a host allowlist needs a sandbox".into(),
-                });
-            }
-            Tier::Landlock | Tier::Seatbelt | Tier::None => {
-                let mut finished = self.run_job(&line, &job)?;
-                finished.remark("it ran without a network: the proxy needs bubblewrap");
-                return Ok(finished);
-            }
+        self.sandbox().check()?;
+        if !self.sandbox().tier().has_proxy() {
+            return Err(Error::Unenforceable {
+                reason: "a host allowlist needs a sandbox".into(),
+            });
         }
         job.env.retain(|(name, _)| name != "HEX_OFFLINE");
         job.env

@@ -36,7 +36,12 @@ pub(super) const LEFT_OUT: &[&str] = &[
     CONTAINER_FOLDER,
 ];
 /// What a program says that may not write to the lent dependencies.
-const NOT_WRITABLE: [&str; 2] = ["read-only file system", "permission denied"];
+pub(super) const NOT_WRITABLE: [&str; 4] = [
+    "read-only file system",
+    "permission denied",
+    "operation not permitted",
+    "not owner",
+];
 
 /// One for each program that evaluates code in a project at the same time.
 pub(super) const EVALUATIONS: [&str; 4] = [

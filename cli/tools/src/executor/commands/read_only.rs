@@ -7,7 +7,7 @@ use aiex_tool_calls::RunCommand;
 use super::{
     super::Executor,
     COMMAND_DEFAULT, CommandHistory,
-    project_copy::{Copy, CopyPurpose},
+    project_copy::{Copy, CopyPurpose, NOT_WRITABLE},
     sandbox_job_builder::Start,
 };
 use crate::{
@@ -16,7 +16,7 @@ use crate::{
     error::Result,
     lock::Lock,
     path::WorkspacePath,
-    sandbox::{Access, Finished, Tier},
+    sandbox::{Access, Finished},
 };
 
 /// A build of its own, so that it cannot change what a verdict runs.
@@ -27,11 +27,7 @@ impl Executor {
     pub(in crate::executor) fn runs_read_only(&self, wanted: &RunCommand) -> bool {
         wanted.only_reads()
             && !self.approved().is_outside()
-            && self.can_hide_private_files()
-            && matches!(
-                self.sandbox().tier(),
-                Tier::Bubblewrap | Tier::Landlock | Tier::Seatbelt
-            )
+            && self.sandbox().tier().can_hide_files()
     }
 
     pub(super) fn run_read_only(
@@ -108,12 +104,12 @@ impl Executor {
         if before != copy.as_ref().map(Copy::signature) {
             finished
                 .remark("it is read-only, so its changes to the project's files were discarded");
-        } else if finished
-            .stdout
-            .to_lowercase()
-            .contains("read-only file system")
+        } else if !finished.succeeded()
+            && NOT_WRITABLE
+                .iter()
+                .any(|words| finished.stdout.to_lowercase().contains(words))
         {
-            finished.remark("a read-only command can write only to /tmp and $SCRATCH");
+            finished.remark("a read-only command can write only to $TMPDIR and $SCRATCH");
         }
         Ok(finished)
     }

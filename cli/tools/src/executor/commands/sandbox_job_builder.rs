@@ -55,10 +55,10 @@ impl Executor {
             .extend(dependencies.map(|it| {
                 Mount::same(root.location().join(it.as_str()), Access::WriteUnprotected)
             }));
+        if may_write && self.sandbox().tier().can_hide_files() {
+            mounts.extend(self.git().settings_mounts());
+        }
         if self.sandbox().can_cover_mounts() {
-            if may_write {
-                mounts.extend(self.git().settings_mounts());
-            }
             let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(UNSEARCHED))?;
             mounts.extend(
                 found
@@ -67,7 +67,7 @@ impl Executor {
                     .map(|path| Mount::same(root.location().join(path.as_str()), Access::Read)),
             );
         }
-        if may_write && self.sandbox().tier() == Tier::Landlock && self.ignores_tmp() {
+        if may_write && !self.sandbox().tier().can_write_top() && self.ignores_tmp() {
             // ExUnit's `:tmp_dir`; a command cannot make a folder at the top there
             std::fs::create_dir(root.location().join("tmp")).ok();
         }

@@ -12,7 +12,7 @@ use crate::{
     egress::{brokered, unlisted_loopback},
     error::{Error, Result},
     path::WorkspacePath,
-    sandbox::{Access, Job, Mount, Sandbox, ServerProcess, Tier},
+    sandbox::{Access, Job, Mount, Sandbox, ServerProcess},
 };
 
 /// Times the limits of one command, as a server lives for a whole session.
@@ -53,9 +53,9 @@ impl Executor {
         // no policy comes with it, so it gets nothing that one could forbid
         job.env.retain(|(name, _)| !self.is_granted_variable(name));
         if !hosts.is_empty() {
-            if self.sandbox().tier() != Tier::Bubblewrap {
+            if !self.sandbox().tier().has_proxy() {
                 return Err(Error::Unenforceable {
-                    reason: "a host allowlist needs bubblewrap".to_owned(),
+                    reason: "a host allowlist needs a sandbox".to_owned(),
                 });
             }
             // in the shared home, the project's code could replace the package that `npx` has cached

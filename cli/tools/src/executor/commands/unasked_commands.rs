@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     git_words::has,
-    sandbox::{Finished, Job, Tier},
+    sandbox::{Finished, Job},
 };
 
 const DATABASE_PROGRAMS: &str =
@@ -37,11 +37,7 @@ impl Executor {
         access: &ExtraAccess,
     ) -> bool {
         !wanted.background
-            && matches!(
-                self.sandbox().tier(),
-                Tier::Bubblewrap | Tier::Landlock | Tier::Seatbelt
-            )
-            && self.can_hide_private_files()
+            && self.sandbox().tier().can_hide_files()
             && !(access.needs.contains(&Need::Git) && self.may_show_private_history(wanted))
             && self.database_use(wanted) != DatabaseUse::Any
     }
