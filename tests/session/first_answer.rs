@@ -66,7 +66,14 @@ fn a_no_is_remembered_and_answers_say_how_to_get_a_model() -> Result<()> {
     };
     create(&[])?.expect(1)?;
     let keys = ["ANTHROPIC_API_KEY", "OPENAI_API_KEY", "GEMINI_API_KEY"].map(|it| (it, "key"));
-    create(&keys)?.expect(0)?;
+    // nothing listens there, so the table's models are offered
+    let closed = [
+        "ANTHROPIC_BASE_URL",
+        "OPENAI_BASE_URL",
+        "GOOGLE_GEMINI_BASE_URL",
+    ]
+    .map(|name| (name, "http://127.0.0.1:1"));
+    create(&[keys, closed].concat())?.expect(0)?;
     ensure!(create(&keys)?.stderr.contains("error[conflict]"));
     let user = newcomer.user()?;
     user.run(["stop", "local"])?.expect(0)?;

@@ -55,6 +55,8 @@ pub struct AgentSetup {
     /// Each with the file that names it.
     pub hooks: Vec<(String, Hook)>,
     pub servers: BTreeMap<String, McpTransport>,
+    /// The `oauth` of those servers.
+    pub oauth_clients: BTreeMap<String, aiex_mcp::RegisteredClient>,
     pub used: Vec<String>,
     /// Each with a hint, if there is one.
     pub unused: Vec<(String, String)>,
@@ -263,6 +265,14 @@ impl AgentSetup {
     fn add_servers(&mut self, source: &str, file: &Value) {
         let mut servers = entries_of(file.get("mcpServers").unwrap_or(file));
         for (name, server) in servers.by_ref().take(ASKED_MAX) {
+            let client = aiex_mcp::RegisteredClient {
+                id: server["oauth"]["clientId"].as_str().map(str::to_owned),
+                secret: None,
+                callback_port: server["oauth"]["callbackPort"]
+                    .as_u64()
+                    .and_then(|port| port.try_into().ok()),
+            };
+            self.oauth_clients.insert(server_name(name), client);
             match McpTransport::read(server) {
                 Ok(transport) => drop(self.servers.insert(server_name(name), transport)),
                 Err(reason) => self.unused.push((

@@ -53,6 +53,12 @@ pub(crate) struct CreateServer {
     /// An HTTP header; ${NAME} in it is read from your shell when the server is used
     #[arg(long, value_name = "NAME: VALUE", conflicts_with = "argv")]
     pub(crate) header: Vec<String>,
+    /// The OAuth client that you registered there; its secret, if any, is read from MCP_CLIENT_SECRET
+    #[arg(long, value_name = "ID", conflicts_with_all = ["argv", "header"])]
+    pub(crate) client_id: Option<String>,
+    /// The port of that client's redirect address, which is localhost:PORT/callback
+    #[arg(long, value_name = "PORT", conflicts_with_all = ["argv", "header"])]
+    pub(crate) callback_port: Option<u16>,
     /// A variable for its command; without a value, that of your shell
     #[arg(long, value_name = "NAME[=VALUE]", conflicts_with = "url")]
     pub(crate) env: Vec<String>,

@@ -2,6 +2,7 @@
 //! question at a terminal offers the same, once.
 
 mod found_models;
+mod provider_access;
 mod trial_call;
 
 use crate::approval::{CONFIG_QUESTION, confirm};
@@ -18,6 +19,7 @@ use aiex_executor::project_state::{create_private_dir, replace_file};
 use aiex_proto::code::ErrorCode;
 use found_models::FoundModel;
 use std::io::{ErrorKind, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 /// In the state directory, after a no.
@@ -33,7 +35,7 @@ pub(super) fn run(invocation: &Invocation, args: &CreateConfig) -> Result<Exit, 
             "edit that file; 'aiex list models' shows what is active",
         ));
     }
-    let mut found = found_models::find(&invocation.environment.variables.0);
+    let mut found = found_models::find(&invocation.environment.variables.0, args.model.as_deref());
     if found.is_empty() {
         return Err(Error::refused(
             ErrorCode::NotFound,
@@ -85,7 +87,7 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
         && invocation
             .settings(None)
             .is_ok_and(|it| it.endpoint.is_none());
-    let found = is_due.then(|| found_models::find(&environment.variables.0));
+    let found = is_due.then(|| found_models::find(&environment.variables.0, None));
     let Some(mut found) = found.filter(|it| !it.is_empty()) else {
         return Ok(());
     };
@@ -162,7 +164,10 @@ fn preview(found: &[FoundModel], file: &Path) -> String {
             number + 1,
             it.model,
             it.base_url,
-            price.unwrap_or_default()
+            price.unwrap_or_else(|| it
+                .key_variable
+                .map(|_| "\n     its price is unknown; set it with: aiex create price".to_owned())
+                .unwrap_or_default())
         )
     });
     let text = format!(
@@ -183,6 +188,8 @@ fn write(invocation: &Invocation, found: &[FoundModel], file: &Path) -> Result<S
     let opened = std::fs::File::options()
         .create(true)
         .append(true)
+        // a header may hold a token
+        .mode(0o600)
         .open(file);
     let written = opened.and_then(|mut it| it.write_all(text.as_bytes()));
     written.map_err(|error| Error::file("write", file, &error))?;

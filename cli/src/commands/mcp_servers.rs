@@ -33,10 +33,25 @@ pub(super) fn create(invocation: &Invocation, args: CreateServer) -> Result<Exit
     crate::inventory::check_server(invocation, &workplace, &name, &transport)?;
     let place = invocation.tools_place(&workplace, &invocation.settings(None)?);
     let _logs_in_anew = std::fs::remove_file(workplace.state.login_file(&transport.address()));
+    let proposed = workplace
+        .setup
+        .oauth_clients
+        .get(&name)
+        .cloned()
+        .unwrap_or_default();
+    let client = aiex_mcp::RegisteredClient {
+        id: args.client_id.or(proposed.id),
+        secret: place.variables.0.get("MCP_CLIENT_SECRET").cloned(),
+        callback_port: args.callback_port.or(proposed.callback_port),
+    };
+    let client = aiex_mcp::RegisteredClient {
+        secret: client.secret.filter(|_| client.id.is_some()),
+        ..client
+    };
     let listed = invocation.block_on(async {
         match (tools_of(&place, &transport).await, &transport) {
             (Err(aiex_mcp::Error::Unauthorized { challenge }), McpTransport::Url(url)) => {
-                log_in(invocation, &place, url, challenge.as_deref()).await?;
+                log_in(invocation, &place, url, challenge.as_deref(), &client).await?;
                 Ok(tools_of(&place, &transport).await)
             }
             (listed, _) => Ok(listed),
@@ -164,6 +179,7 @@ async fn log_in(
     place: &ExecutorLocation,
     url: &str,
     challenge: Option<&str>,
+    client: &aiex_mcp::RegisteredClient,
 ) -> Result<(), Error> {
     let failed = |error: aiex_mcp::Error| {
         Error::refused(
@@ -172,17 +188,30 @@ async fn log_in(
                 "{url} needs a login (HTTP 401), and OAuth failed: {:.300}",
                 error.to_string()
             ),
-            "try again, or give a token: --header 'Authorization: Bearer ${TOKEN}'",
+            "try again, give a registered client with --client-id, or give a token: --header 'Authorization: Bearer ${TOKEN}'",
         )
     };
-    let callback = BrowserCallback::listen().await?;
+    // as other assistants have it registered
+    let (callback, host) = match client.callback_port {
+        Some(port) => (
+            BrowserCallback::listen_on(&[port.into()]).await?,
+            "localhost",
+        ),
+        None => (BrowserCallback::listen().await?, "127.0.0.1"),
+    };
     let (address, redirect) = (
         place.variables.expand(url).map_err(failed)?,
-        format!("http://127.0.0.1:{}/callback", callback.port),
+        format!("http://{host}:{}/callback", callback.port),
     );
-    let login = OAuthLogin::begin(&address, challenge, &redirect, &place.state.login_file(url))
-        .await
-        .map_err(failed)?;
+    let login = OAuthLogin::begin(
+        &address,
+        challenge,
+        &redirect,
+        client,
+        &place.state.login_file(url),
+    )
+    .await
+    .map_err(failed)?;
     let state = login.state().unwrap_or_default();
     // the chat would break a long address into lines
     let shown = if matches!(invocation.person, crate::person::Person::Client(_)) {

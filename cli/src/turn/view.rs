@@ -170,7 +170,7 @@ impl<'a> View<'a> {
             Event::ModelReplied { usage, .. }
                 if usage.micro_usd.is_none() && self.sent.limits.micro_usd.take().is_some() =>
             {
-                "the model has no price, so --max-cost has no effect; see: aiex create price --help"
+                "the model has no price, so with --max-cost it is asked only once; see: aiex create price --help"
             }
             _ => return,
         };

@@ -30,6 +30,7 @@ pub struct Config {
     pub turn_usd_max: f64,
     /// How long a turn waits out a provider's trouble; six times as long on a worker. 0: not at all.
     pub provider_wait_ms_max: u64,
+    pub prompt_cache: PromptCache,
     /// The share of the prompt's room at which the conversation is compacted.
     pub compact_at_percent: u32,
     /// Most tokens of one prompt; 0: as many as the model takes.
@@ -66,6 +67,18 @@ pub struct RouteLimits {
     pub temperature: Option<f32>,
     #[serde(default)]
     pub tools: Tools,
+}
+
+/// How long Claude keeps a session's prompt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PromptCache {
+    /// Five minutes, until a session has lost its cache.
+    #[serde(rename = "auto")]
+    Auto,
+    #[serde(rename = "5m")]
+    Short,
+    #[serde(rename = "1h")]
+    Long,
 }
 
 /// Which tools a model is told of.
@@ -136,7 +149,13 @@ impl Config {
         let is_known = set.is_some()
             || !targets.is_empty() && targets.iter().all(|it| it.window_tokens.is_some());
         let prompt = match self.prompt_tokens_max {
-            0 if is_known => u32::MAX,
+            0 if is_known => {
+                let steps = targets
+                    .iter()
+                    .filter_map(|it| it.price_step_tokens)
+                    .filter(|_| set.is_none());
+                steps.min().unwrap_or(u32::MAX)
+            }
             0 => UNKNOWN_PROMPT_TOKENS,
             set => set,
         };
@@ -169,6 +188,7 @@ impl Default for Config {
             turn_ms_max: 4 * 60 * 60 * 1000,
             turn_usd_max: 50.0,
             provider_wait_ms_max: 10 * 60 * 1000,
+            prompt_cache: PromptCache::Auto,
             compact_at_percent: 80,
             prompt_tokens_max: 0,
             output_tokens_max: 0,
@@ -225,6 +245,11 @@ mod tests {
         };
         for (config, targets, wanted) in [
             (&default, [large, large], [936_000, 64_000, 128_000]),
+            (
+                &default,
+                [large, unknown.or_known("gpt-6.9-sol")],
+                [272_000, 64_000, 128_000],
+            ),
             (&default, [large, unknown], [120_000, 16_000, 32_000]),
             (&set, [large, large], [50_000, 8_000, 8_000]),
         ] {

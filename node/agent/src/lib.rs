@@ -17,6 +17,7 @@ mod frame_queue;
 mod invalid_or_repeated_calls;
 mod learned_context_windows;
 mod learned_token_ratios;
+mod lost_caches;
 mod lost_premise;
 mod metrics;
 mod names_in_text;

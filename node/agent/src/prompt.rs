@@ -169,6 +169,7 @@ pub(crate) fn prepare(
         0
     };
     let request = ModelRequest {
+        wants_long_cache: false,
         model: call.model,
         system: assembled.system,
         messages,
@@ -426,6 +427,7 @@ fn for_requests(specs: Vec<aiex_tool_calls::ToolSpec>) -> Vec<ToolSpec> {
 /// The engine reads the task and the turn's own transcript; it has no window to fit.
 fn for_offline(dependencies: &Dependencies, call: PromptInput) -> PreparedCall {
     let request = ModelRequest {
+        wants_long_cache: false,
         model: call.model,
         system: String::new(),
         messages: call.messages,

@@ -250,9 +250,14 @@ pub(crate) fn with_own_call_ids(
 ) -> Vec<ContentBlock> {
     let own = |(index, block)| match block {
         ContentBlock::ToolUse {
-            name, arguments, ..
+            id,
+            name,
+            arguments,
         } => ContentBlock::ToolUse {
-            id: call_id("tool", session, turn.number, turn.model_calls, index),
+            id: aiex_session::with_given_call_id(
+                call_id("tool", session, turn.number, turn.model_calls, index),
+                if speaker(turn) == OFFLINE { "" } else { &id },
+            ),
             name,
             arguments,
         },

@@ -100,6 +100,14 @@ pub(crate) fn before_model_call(
     if turn.model_calls >= model_calls_max(turn, config) {
         return Some(end("model_calls"));
     }
+    // without a price, the next call might pass any limit
+    if own(turn).micro_usd.is_some()
+        && turn.usage.has_tokens()
+        && turn.usage.micro_usd.is_none()
+        && speaker(turn) != OFFLINE
+    {
+        return Some(end("cost"));
+    }
     if speaker(turn) == OFFLINE
         || turn.model_calls < SUMMED_UP_CALLS_MIN
         || announced(turn).is_some()

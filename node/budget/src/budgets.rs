@@ -194,23 +194,24 @@ impl Budgets {
 
     /// Takes the built-in prices for the providers that ask for them. The first settings stay.
     pub fn use_list_prices(&self, config: &aiex_llm::Config) {
-        let rates = |[input, cache_read, cache_write, output]: [u64; 4]| crate::Rates {
-            input,
-            cache_read,
-            cache_write,
-            cache_write_long: None,
-            output,
-        };
+        let rates =
+            |provider: &str, [input, cache_read, cache_write, output]: [u64; 4]| crate::Rates {
+                input,
+                cache_read,
+                cache_write,
+                cache_write_long: (provider == "anthropic").then_some(2 * input),
+                output,
+            };
         let prices = config.list_priced().map(|(target, model)| {
             let long_context = model
                 .long_context
                 .iter()
-                .map(|(above, it)| (*above, rates(*it)))
+                .map(|(above, it)| (*above, rates(model.provider, *it)))
                 .collect();
             (
                 target.to_owned(),
                 Price {
-                    rates: rates(model.rates),
+                    rates: rates(model.provider, model.rates),
                     long_context,
                     ..Price::default()
                 },

@@ -5,6 +5,7 @@
 
 mod ask_options;
 pub mod background;
+mod call_ids;
 mod call_plan;
 mod closed_files;
 mod compaction;
@@ -38,6 +39,7 @@ pub use ask_options::{
     AskOptions, AttachedImage, EFFORTS, IMAGE_TYPES, IMAGES_BYTES_MAX, IMAGES_MAX, TurnLimits,
     image_of, text_and_image,
 };
+pub use call_ids::{given_call_id, with_given_call_id};
 pub use call_plan::{
     CallPlan, OWN_ANSWERS_TERM, PLAN_DIGITS, PLANS_LEVEL, PLANS_TERM, PlannedChange, PlannedCommit,
     PlannedEffect, names_plan,
@@ -51,7 +53,7 @@ pub use event::{
 pub use event_type_versions::{EVENT_TYPES, known_schema_version, schema_version};
 pub use front_matter::FrontMatter;
 pub use ids::{Seq, SessionId, TurnNumber};
-pub use known_models::{KNOWN_MODELS, KnownModel, ModelDescription};
+pub use known_models::{KNOWN_MODELS, KnownModel, ModelDescription, ModelName};
 pub use mentions::{MENTIONS_MAX, mentioned};
 pub use message::{ContentBlock, Message, Role, StopReason, Usage, text_of};
 pub use moved_files::pair_moves;

@@ -86,12 +86,20 @@ pub struct Usage {
     pub cache_read_tokens: u64,
     #[serde(default)]
     pub cache_write_tokens: u64,
+    /// The part of the former that is kept for an hour or longer.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub cache_write_long_tokens: u64,
     #[serde(default)]
     pub thinking_tokens: u64,
     /// What it cost at the prices of its time. `None`: the model had no price, or a release before 0.3.0 made the call.
     /// Without tokens it is an estimate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub micro_usd: Option<u64>,
+}
+
+#[allow(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
+const fn is_zero(tokens: &u64) -> bool {
+    *tokens == 0
 }
 
 impl Usage {
@@ -118,6 +126,9 @@ impl Usage {
             cache_write_tokens: self
                 .cache_write_tokens
                 .saturating_add(other.cache_write_tokens),
+            cache_write_long_tokens: self
+                .cache_write_long_tokens
+                .saturating_add(other.cache_write_long_tokens),
             thinking_tokens: self.thinking_tokens.saturating_add(other.thinking_tokens),
         }
     }

@@ -40,6 +40,8 @@ pub struct Quirks {
     pub echo_reasoning: bool,
     /// Chat completions: the model caches only what has `cache_control`, as Claude behind a router does.
     pub cache_marks: bool,
+    /// Anthropic: a tool's arguments come as they are written, not after minutes of silence.
+    pub eager_arguments: bool,
 }
 
 /// What each dialect gives.

@@ -55,7 +55,8 @@ pub struct Refusal {
 }
 
 /// What stands before the size of a window in the words of llama-server, OpenAI and vLLM, Google, and Anthropic.
-const WINDOW: [&str; 4] = [
+const WINDOW: [&str; 5] = [
+    "(TPM): Limit ",
     "available context size (",
     "maximum context length is ",
     "number of tokens allowed (",

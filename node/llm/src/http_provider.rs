@@ -10,6 +10,7 @@ mod embeddings_and_counts;
 mod headers;
 mod model_quirks;
 mod passthrough;
+mod refused_tools;
 mod scheduler_yield;
 mod streaming;
 
@@ -105,6 +106,7 @@ impl HttpProvider {
             output_tokens: self.output_limit(model),
             echo_reasoning: self.options.echo_reasoning,
             cache_marks: self.options.prompt_cache && model.contains("claude"),
+            eager_arguments: false,
         }
     }
 
@@ -161,9 +163,18 @@ impl HttpProvider {
             self.described(&attempt.model),
             request,
         );
-        let body = attempt
-            .dialect
-            .write_request(&fitted, self.quirks(&attempt.model));
+        let refused = self.learned.refused_tools.of(&attempt.model);
+        refused.leave_out(&mut fitted);
+        let eager_arguments = self.options.stream
+            && !refused.eager_arguments
+            && aiex_session::ModelName::of(&attempt.model).is_some();
+        let body = attempt.dialect.write_request(
+            &fitted,
+            Quirks {
+                eager_arguments,
+                ..self.quirks(&attempt.model)
+            },
+        );
         let body = attempt.amended(Bytes::from(body.map_err(translate::error)?));
         if body.len() > REQUEST_BYTES_MAX {
             let message = format!("the request is larger than {REQUEST_BYTES_MAX} bytes");
@@ -259,7 +270,12 @@ impl Provider for HttpProvider {
         attempt.of_session = true;
         let body = self.body(&attempt, request);
         let prepared = self.prepared(&attempt, self.options.stream);
-        async move { attempt.start(prepared?.body(body?)).await }.boxed()
+        let remark = self.learned.refused_tools.of(model).remark(request);
+        async move {
+            let events = attempt.start(prepared?.body(body?)).await?;
+            Ok(refused_tools::with_remark(events, remark))
+        }
+        .boxed()
     }
 
     fn pass(

@@ -33,4 +33,13 @@ pub struct ModelRequest {
     pub payer: Payer,
     /// An estimate of what the model has to read.
     pub prompt_tokens: u64,
+    /// See [`Self::has_long_cache`].
+    pub wants_long_cache: bool,
+}
+
+impl ModelRequest {
+    /// Whether this model is asked to keep the prompt for an hour. Only Claude has that choice.
+    pub(crate) fn has_long_cache(&self, model: &str) -> bool {
+        self.wants_long_cache && model.contains("claude")
+    }
 }

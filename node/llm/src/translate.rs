@@ -15,6 +15,7 @@ use aiex_dialect::{
     Role, Signature, Stop, Thinking, Tool,
 };
 use aiex_session::{ContentBlock, StopReason, Usage};
+use std::collections::HashMap;
 
 /// The dialect whose clients a session resembles.
 const KEPT: Dialect = Dialect::Anthropic;
@@ -36,20 +37,22 @@ pub(crate) fn request(
     options: &ProviderConfig,
 ) -> Result<Request, Error> {
     let cache = options.prompt_cache;
+    let ttl = || asked.has_long_cache(model).then(|| "1h".to_owned());
     let mut messages = Vec::with_capacity(asked.messages.len() + 1);
     if !asked.system.is_empty() {
         let mut system = Message::text(Role::System, &*asked.system);
         system
             .content
-            .extend(cache.then_some(Block::CachePoint { ttl: None }));
+            .extend(cache.then_some(Block::CachePoint { ttl: ttl() }));
         messages.push(system);
     }
     for message in &asked.messages {
         messages.push(self::message(message)?);
     }
+    restore_call_ids(&mut messages);
     // the conversation so far is the next call's prefix
     if let Some(last) = messages.last_mut().filter(|_| cache) {
-        last.content.push(Block::CachePoint { ttl: None });
+        last.content.push(Block::CachePoint { ttl: ttl() });
     }
     let mut tools = Vec::with_capacity(asked.tools.len() + 1);
     for spec in &asked.tools {
@@ -63,7 +66,7 @@ pub(crate) fn request(
         }));
     }
     if cache && !tools.is_empty() {
-        tools.push(Tool::CachePoint { ttl: None });
+        tools.push(Tool::CachePoint { ttl: ttl() });
     }
     // half of the output at most, so that an answer still fits
     let thinking = options
@@ -93,6 +96,19 @@ pub(crate) fn request(
         stream: options.stream,
         ..Request::default()
     })
+}
+
+/// A call gets the id that its provider gave it, unless an earlier one has that.
+fn restore_call_ids(messages: &mut [Message]) {
+    let mut owners: HashMap<String, String> = HashMap::new();
+    for block in messages.iter_mut().flat_map(|message| &mut message.content) {
+        if let Block::ToolUse { id, .. } | Block::ToolResult { id, .. } = block
+            && let Some(given) = aiex_session::given_call_id(id).map(str::to_owned)
+            && owners.entry(given.clone()).or_insert_with(|| id.clone()) == id
+        {
+            *id = given;
+        }
+    }
 }
 
 /// 0.7 stays 0.7, where a plain widening gives 0.699999988079071.
@@ -187,6 +203,7 @@ pub(crate) fn answer(reply: Reply) -> Result<UnnamedReply, Error> {
             output_tokens: reply.usage.output,
             cache_read_tokens: reply.usage.cache_read,
             cache_write_tokens: reply.usage.cache_write,
+            cache_write_long_tokens: reply.usage.cache_write_long,
             thinking_tokens: reply.usage.thinking,
             micro_usd: None,
         },
@@ -274,6 +291,7 @@ pub(crate) fn usage_of(usage: &Usage) -> aiex_dialect::Usage {
         input: usage.input_tokens,
         cache_read: usage.cache_read_tokens,
         cache_write: usage.cache_write_tokens,
+        cache_write_long: usage.cache_write_long_tokens,
         output: usage.output_tokens,
         thinking: usage.thinking_tokens,
         ..aiex_dialect::Usage::default()

@@ -8,5 +8,5 @@ mod oauth;
 mod server;
 
 pub use client::{Error, INSTRUCTIONS_HEADING, McpAnswer, McpClient, is_on_loopback};
-pub use oauth::OAuthLogin;
+pub use oauth::{OAuthLogin, RegisteredClient};
 pub use server::{OfferedTool, ToolReply, Toolbox, serve_http, serve_stdio};

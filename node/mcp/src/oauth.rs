@@ -2,10 +2,19 @@
 
 use crate::Error;
 use rmcp::transport::auth::{
-    AuthError, AuthorizationManager, AuthorizationRequest, AuthorizationSession, CredentialStore,
-    StoredCredentials,
+    AuthError, AuthorizationManager, AuthorizationRequest, AuthorizationSession,
+    CredentialRefreshGuard, CredentialStore, StoredCredentials,
 };
 use std::path::{Path, PathBuf};
+
+/// For a server that registers no clients by itself.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RegisteredClient {
+    pub id: Option<String>,
+    pub secret: Option<String>,
+    /// Of the redirect address that was registered with it.
+    pub callback_port: Option<u16>,
+}
 
 /// A login that waits for the browser.
 pub struct OAuthLogin(AuthorizationSession);
@@ -16,6 +25,7 @@ impl OAuthLogin {
         url: &str,
         challenge: Option<&str>,
         redirect: &str,
+        client: &RegisteredClient,
         file: &Path,
     ) -> Result<Self, Error> {
         let mut manager = manager(url, file).await?;
@@ -24,7 +34,13 @@ impl OAuthLogin {
             .await
             .map_err(Error::of)?;
         manager.set_metadata(found.metadata);
-        let request = AuthorizationRequest::new(redirect).with_client_name("Aiex");
+        let mut request = AuthorizationRequest::new(redirect).with_client_name("Aiex");
+        if let Some(id) = &client.id {
+            request = request.with_preregistered_client(id);
+        }
+        if let Some(secret) = &client.secret {
+            request = request.with_client_secret(secret);
+        }
         let session = AuthorizationSession::new(manager, request)
             .await
             .map_err(|(_, error)| Error::of(error))?;
@@ -90,10 +106,41 @@ impl CredentialStore for TokenFile {
         .map_err(|error| self.failure(&error))
     }
 
+    /// A refresh token works once. Whoever waited here reads the new one afterwards.
+    async fn acquire_refresh_guard(&self) -> Result<Option<CredentialRefreshGuard>, AuthError> {
+        let path = self.0.with_extension("lock");
+        let locked = tokio::task::spawn_blocking(move || {
+            std::fs::File::create(path).and_then(|file| file.lock().map(|()| file))
+        });
+        let file = locked
+            .await
+            .unwrap_or_else(|error| Err(error.into()))
+            .map_err(|error| self.failure(&error))?;
+        Ok(Some(CredentialRefreshGuard::new(file)))
+    }
+
     async fn clear(&self) -> Result<(), AuthError> {
         match std::fs::remove_file(&self.0) {
             Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(self.failure(&error)),
             _ => Ok(()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn one_session_refreshes_at_a_time() {
+        let place = tempfile::tempdir().unwrap();
+        let guard = TokenFile(place.path().join("login.json"))
+            .acquire_refresh_guard()
+            .await
+            .unwrap();
+        let other = std::fs::File::open(place.path().join("login.lock")).unwrap();
+        assert!(other.try_lock().is_err());
+        drop(guard);
+        other.lock().unwrap();
     }
 }

@@ -28,11 +28,11 @@ pub use aiex_contract::{
     ApprovalTerms, CLOSED_FILES_PATH, COMPACTION_LEVEL, ClosedFiles, Compaction,
     CompactionStrategy, Content, ContentBlock, EVENT_TYPES, EXTERNAL_TOOL_PREFIX, ErrorCode, Event,
     ExternalTool, FileAccess, FileChange, ForkPoint, FrontMatter, GRANTS_TERM, INLINE_BYTES_MAX,
-    KnownModel, Message, ModelDescription, Obstacle, Operation, Participant, PathRule,
+    KnownModel, Message, ModelDescription, ModelName, Obstacle, Operation, Participant, PathRule,
     RESTRICTIONS_TERM, RULE_FILE_NAMES, RULE_FILES_PATH, RULES_SHORTENED, Recorded, Refactoring,
     Restrictions, Role, RuleFile, RuleFiles, SKILL_FOLDERS, Seq, SessionAccess, SessionChange,
     SessionId, SessionRole, Shown, StepStatus, StopReason, Task, TurnEnd, TurnNumber, Usage,
-    Verdict, VerdictStep, schema_version,
+    Verdict, VerdictStep, given_call_id, schema_version, with_given_call_id,
 };
 pub use append_rules::{appends_of, encode_append, request_digest};
 pub use codec::{decode, encode};

@@ -1,6 +1,7 @@
 //! Models that this machine can use without more settings: by well-known variables, and at a running Ollama.
 
-use aiex_contract::KNOWN_MODELS;
+use super::provider_access::ProviderAccess;
+use aiex_contract::{KNOWN_MODELS, ModelName};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::io::{Read as _, Write as _};
@@ -13,37 +14,18 @@ const OLLAMA_MODELS_MAX: usize = 8;
 /// Models with fewer billions of parameters get few tools, and the aids for small models.
 const SMALL_BILLIONS: f64 = 10.0;
 
-/// A provider as its own SDK finds it.
-struct KnownProvider {
-    name: &'static str,
-    dialect: &'static str,
-    key_variables: &'static [&'static str],
-    url_variable: &'static str,
-    base_url: &'static str,
-}
-
-const KNOWN: [KnownProvider; 3] = [
-    KnownProvider {
-        name: "anthropic",
-        dialect: "anthropic",
-        key_variables: &["ANTHROPIC_API_KEY"],
-        url_variable: "ANTHROPIC_BASE_URL",
-        base_url: "https://api.anthropic.com",
-    },
-    KnownProvider {
-        name: "openai",
-        dialect: "openai-responses",
-        key_variables: &["OPENAI_API_KEY"],
-        url_variable: "OPENAI_BASE_URL",
-        base_url: "https://api.openai.com/v1",
-    },
-    KnownProvider {
-        name: "gemini",
-        dialect: "gemini",
-        key_variables: &["GEMINI_API_KEY", "GOOGLE_API_KEY"],
-        url_variable: "GOOGLE_GEMINI_BASE_URL",
-        base_url: "https://generativelanguage.googleapis.com",
-    },
+const OFFERED_MAX: usize = 6;
+/// Words of models that do not write code.
+const OTHER_KINDS: [&str; 9] = [
+    "audio",
+    "embed",
+    "image",
+    "live",
+    "realtime",
+    "search",
+    "transcribe",
+    "tts",
+    "moderation",
 ];
 
 #[derive(Debug, PartialEq, Eq)]
@@ -51,45 +33,72 @@ pub(super) struct FoundModel {
     provider: &'static str,
     dialect: &'static str,
     pub(super) key_variable: Option<&'static str>,
+    is_bearer: bool,
+    pub(super) headers: Vec<(String, String)>,
     pub(super) base_url: String,
     pub(super) model: String,
     is_small: bool,
 }
 
-/// The one to be the default comes first.
-pub(super) fn find(variables: &BTreeMap<String, String>) -> Vec<FoundModel> {
-    let variable = |name: &str| {
-        variables
-            .get(name)
-            .map(|it| it.trim())
-            .filter(|it| !it.is_empty())
-    };
-    let by_key = KNOWN.iter().filter_map(|known| {
-        let key_variable = known
-            .key_variables
+/// The one to be the default comes first. A `wanted` one is among them if a provider has it.
+pub(super) fn find(variables: &BTreeMap<String, String>, wanted: Option<&str>) -> Vec<FoundModel> {
+    let by_key = ProviderAccess::all(variables)
+        .into_iter()
+        .flat_map(|access| {
+            let models = offered(access.name, &access.listed_models(variables), wanted);
+            models.into_iter().map(move |model| FoundModel {
+                provider: access.name,
+                dialect: access.dialect,
+                key_variable: Some(access.key_variable),
+                is_bearer: access.is_bearer,
+                headers: access.headers.clone(),
+                base_url: access.base_url.clone(),
+                model,
+                is_small: false,
+            })
+        });
+    let host = variables
+        .get("OLLAMA_HOST")
+        .map(|host| host.trim())
+        .filter(|host| !host.is_empty());
+    by_key.chain(ollama(host.unwrap_or("127.0.0.1"))).collect()
+}
+
+/// Those with a known price first, then the newest of each variant. Without a list, the table's.
+fn offered(provider: &str, listed: &[String], wanted: Option<&str>) -> Vec<String> {
+    let is_there = |model: &str| listed.iter().any(|name| name == model);
+    let priced = KNOWN_MODELS
+        .iter()
+        .filter(|known| known.provider == provider && (listed.is_empty() || is_there(known.name)));
+    let mut models = Vec::from_iter(priced.map(|known| known.name));
+    let chatting = Vec::from_iter(
+        listed
             .iter()
-            .find(|it| variable(it).is_some())?;
-        let other_url = variable(known.url_variable);
-        // every server that resembles OpenAI has chat completions
-        let is_compatible = known.name == "openai" && other_url.is_some();
-        let models = KNOWN_MODELS.iter().filter(|it| it.provider == known.name);
-        Some(models.map(move |model| FoundModel {
-            provider: known.name,
-            dialect: if is_compatible {
-                "openai"
-            } else {
-                known.dialect
-            },
-            key_variable: Some(key_variable),
-            base_url: other_url.unwrap_or(known.base_url).to_owned(),
-            model: model.name.to_owned(),
-            is_small: false,
-        }))
-    });
-    by_key
-        .flatten()
-        .chain(ollama(variable("OLLAMA_HOST").unwrap_or("127.0.0.1")))
-        .collect()
+            .filter(|model| OTHER_KINDS.iter().all(|word| !model.contains(word))),
+    );
+    let mut current = Vec::from_iter(
+        chatting
+            .iter()
+            .filter_map(|model| Some((ModelName::of(model)?, model.as_str()))),
+    );
+    current.sort_by_key(|(name, model)| (std::cmp::Reverse(name.version.clone()), model.len()));
+    let mut variants = std::collections::BTreeSet::new();
+    for (name, model) in current {
+        if variants.insert((name.provider, name.variant)) && !models.contains(&model) {
+            models.push(model);
+        }
+    }
+    if models.is_empty() {
+        models.extend(chatting.into_iter().map(String::as_str));
+    }
+    models.truncate(OFFERED_MAX);
+    let is_of_family = |model: &str| {
+        listed.is_empty() && ModelName::of(model).is_some_and(|name| name.provider == provider)
+    };
+    models.extend(
+        wanted.filter(|model| !models.contains(model) && (is_there(model) || is_of_family(model))),
+    );
+    models.into_iter().map(str::to_owned).collect()
 }
 
 /// Their providers and routes, as TOML.
@@ -115,6 +124,15 @@ pub(super) fn tables(found: &[FoundModel]) -> String {
             tables.extend(
                 it.key_variable
                     .map(|it| format!("key = \"env:{it}\"\nlist_prices = true\n")),
+            );
+            tables.extend(it.is_bearer.then_some("key_header = \"authorization\"\n"));
+            let headers = Vec::from_iter(
+                it.headers
+                    .iter()
+                    .map(|(name, value)| format!("{} = {}", text(name), text(value))),
+            );
+            tables.extend(
+                (!headers.is_empty()).then(|| format!("headers = {{{}}}\n", headers.join(", "))),
             );
         }
         let route = model.replace(
@@ -172,6 +190,8 @@ fn ollama(host: &str) -> Vec<FoundModel> {
                 provider: "ollama",
                 dialect: "ollama",
                 key_variable: None,
+                is_bearer: false,
+                headers: Vec::new(),
                 base_url: format!("http://{host}"),
                 model: name.to_owned(),
                 is_small: size.ends_with('M')
@@ -212,6 +232,24 @@ mod tests {
     use std::io::{BufRead as _, BufReader};
 
     #[test]
+    fn the_newest_of_what_a_provider_lists_is_offered() {
+        for (listed, wanted, expected) in [
+            ("", None, "gpt-6.1-sol gpt-6-astra"),
+            ("", Some("gpt-7"), "gpt-6.1-sol gpt-6-astra gpt-7"),
+            (
+                "gpt-4o gpt-6.2-sol gpt-6.3-sol-2027-01-01 gpt-6.3-sol gpt-6.1-sol gpt-6.3-audio",
+                None,
+                "gpt-6.1-sol gpt-6.3-sol",
+            ),
+            ("gpt-4o gpt-6.1-sol", Some("gpt-4o"), "gpt-6.1-sol gpt-4o"),
+            ("text-embed llama-5", Some("gpt-7"), "llama-5"),
+        ] {
+            let listed = Vec::from_iter(listed.split_whitespace().map(str::to_owned));
+            assert_eq!(offered("openai", &listed, wanted).join(" "), expected);
+        }
+    }
+
+    #[test]
     fn keys_are_named_and_ollama_is_asked_for_its_models() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let host = listener.local_addr().unwrap().to_string();
@@ -226,11 +264,13 @@ mod tests {
         let set = [
             ("ANTHROPIC_API_KEY", " "),
             ("GOOGLE_API_KEY", "hidden"),
+            ("GOOGLE_GEMINI_BASE_URL", "not a URL"),
             ("OLLAMA_HOST", &host),
         ];
         let found = find(
             &set.map(|(name, value)| (name.to_owned(), value.to_owned()))
                 .into(),
+            None,
         );
         server.join().unwrap();
         let tables = Vec::from_iter(found.chunks(1).map(tables));

@@ -66,6 +66,7 @@ impl Turn {
         }
         let synced = store.sync("shop", &manifest).unwrap();
         let request = ModelRequest {
+            wants_long_cache: false,
             model: OFFLINE.to_owned(),
             system: String::new(),
             messages: vec![Message {

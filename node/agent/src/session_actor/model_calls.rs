@@ -9,6 +9,7 @@ use crate::answer_checks::{self, Answer};
 use crate::check_against_project::{Doubts, Reading};
 use crate::client_frames::{DeltaKind, Outgoing};
 use crate::clock::{Moment, now};
+use crate::config::PromptCache;
 use crate::error::Error;
 use crate::metrics;
 use crate::offline_fallback;
@@ -185,7 +186,12 @@ impl SessionActor {
     }
 
     /// Asks the model, once the intent of the open call is committed.
-    fn send_prompt(&mut self, prepared: PreparedCall) {
+    fn send_prompt(&mut self, mut prepared: PreparedCall) {
+        prepared.request.wants_long_cache = match self.dependencies.config.prompt_cache {
+            PromptCache::Auto => self.dependencies.lost_caches.has_lost(self.session),
+            PromptCache::Short => false,
+            PromptCache::Long => true,
+        };
         if let Some(compacted) = prepared.compacted {
             if compacted.was_prepared {
                 metrics::compaction_prepared();
@@ -286,6 +292,9 @@ impl SessionActor {
         }
         if let Some(call) = self.model_call.take() {
             metrics::model_call("ok", call.begun.elapsed());
+            self.dependencies
+                .lost_caches
+                .learn(self.session, &reply.usage);
             let (ratios, (model, counted)) = (&self.dependencies.token_ratios, &call.counted);
             // where compactions are worked out anew each time, another ratio would move them
             if self.dependencies.records_compactions() {

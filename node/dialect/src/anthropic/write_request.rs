@@ -31,7 +31,9 @@ pub(super) fn write(request: &Request, quirks: Quirks) -> Result<Vec<u8>, Error>
     let limit = request.output_tokens_max.or(quirks.output_tokens);
     let limit = limit.unwrap_or(OUTPUT_TOKENS_DEFAULT);
     out.put("max_tokens", limit);
-    put_tools(&request.tools, SELF, &mut out, put_tool)?;
+    put_tools(&request.tools, SELF, &mut out, |function, cache, out| {
+        put_tool(function, cache, quirks, out)
+    })?;
     put_messages(&with_one_prompt(&request.messages), &mut out)?;
     put_tool_choice(request, &mut out);
     let thinking = put_thinking(request, &mut out);
@@ -305,13 +307,22 @@ fn put_result(
     Ok(())
 }
 
-fn put_tool(function: &Function, cache: Option<&Option<String>>, out: &mut JsonText) {
+fn put_tool(
+    function: &Function,
+    cache: Option<&Option<String>>,
+    quirks: Quirks,
+    out: &mut JsonText,
+) {
     out.open().put("name", &function.name);
     out.put_some("description", function.description.as_ref());
     let schema = function.schema.as_ref().map(parameters);
     let schema = schema.as_deref().unwrap_or(NO_PARAMETERS);
     out.key("input_schema").raw(schema);
     out.put_some("strict", function.strict.filter(|strict| *strict));
+    out.put_some(
+        "eager_input_streaming",
+        quirks.eager_arguments.then_some(true),
+    );
     if let Some(ttl) = cache {
         put_cache_mark(ttl.as_deref(), out);
     }

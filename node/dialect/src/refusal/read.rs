@@ -16,11 +16,13 @@ const BODY_BYTES_MAX: usize = 64 << 10;
 const SECRET_PREFIXES: [&str; 5] = ["sk-", "org-", "proj_", "AIza", "Bearer"];
 
 /// Words that tell what a refusal means where type and status speak of a wrong request.
-const TEXTS: [(&str, RefusalKind); 15] = [
+const TEXTS: [(&str, RefusalKind); 16] = [
     ("prompt is too long", RefusalKind::TooLarge),
     ("maximum context length", RefusalKind::TooLarge),
     ("exceeds the context length", RefusalKind::TooLarge),
     ("exceed context limit", RefusalKind::TooLarge),
+    // OpenAI and Groq: one request above the account's tokens a minute, for which no waiting helps
+    ("Request too large for", RefusalKind::TooLarge),
     // llama-server
     ("exceeds the available context size", RefusalKind::TooLarge),
     (

@@ -72,6 +72,10 @@ impl CallKind for ModelRequest {
             target: target.to_owned(),
             input_tokens: self.prompt_tokens,
             output_tokens_max: Some(u64::from(self.output_tokens_max)),
+            cost_factors: aiex_dialect::CostFactors {
+                has_long_cache: self.has_long_cache(target),
+                ..Default::default()
+            },
             ..Intent::default()
         }
     }

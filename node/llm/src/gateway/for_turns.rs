@@ -33,6 +33,9 @@ impl Gateway {
             .map(|told| ModelDescription {
                 window_tokens: tokens(set.and_then(|it| it.window_tokens)).or(told.window_tokens),
                 output_tokens: tokens(set.and_then(|it| it.output_tokens)).or(told.output_tokens),
+                price_step_tokens: told
+                    .price_step_tokens
+                    .filter(|_| set.is_none_or(|it| it.window_tokens.is_none())),
                 ..told
             })
             .collect()

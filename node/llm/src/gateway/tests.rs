@@ -129,6 +129,7 @@ pub(super) fn gateway_of(config: Config, players: &[&Arc<Player>]) -> Gateway {
 
 pub(super) fn request() -> ModelRequest {
     ModelRequest {
+        wants_long_cache: false,
         model: String::new(),
         system: String::new(),
         messages: Vec::new(),

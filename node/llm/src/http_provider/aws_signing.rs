@@ -50,7 +50,7 @@ impl AwsSigner {
     pub(super) async fn signed(&self, request: RequestBuilder) -> Result<RequestBuilder, Error> {
         let credentials = self.credentials().await.map_err(|cause| {
             Error::new(ErrorKind::Unreachable, format!("could not get AWS credentials: {cause}"))
-                .with_hint("give the node an IAM role, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for it")
+                .with_hint("run aws sso login, give the node an IAM role, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for it")
         })?;
         self.sign(request, credentials).map_err(|cause| {
             Error::config(

@@ -74,7 +74,7 @@ fn of_model_card(card: &Value) -> ModelDescription {
             .as_bool()
             .or(card["thinking"].as_bool()),
         images: can["image_input"]["supported"].as_bool(),
-        tools: None,
+        ..ModelDescription::default()
     }
 }
 

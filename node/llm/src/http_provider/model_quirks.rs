@@ -20,6 +20,7 @@ pub(super) struct Learned {
     lessons: Mutex<HashMap<String, Lessons>>,
     /// Models whose server takes no tools.
     without_tools: Mutex<HashSet<String>>,
+    pub(super) refused_tools: super::refused_tools::RefusedTools,
     /// What a model says at most; none where its provider does not tell.
     output_tokens: Mutex<HashMap<String, Option<u64>>>,
     /// As the provider told them.
@@ -83,6 +84,16 @@ impl Attempt {
             lock(&self.learned.without_tools).insert(self.model.clone());
             // also when another session has learnt it meanwhile
             error.amended = body.windows(TOOLS.len()).any(|part| part == TOOLS);
+            return self.tell_amended(error);
+        }
+        if self.of_session
+            && error.kind == ErrorKind::BadRequest
+            && self
+                .learned
+                .refused_tools
+                .learn(&self.model, &error.message, body)
+        {
+            error.amended = true;
             return self.tell_amended(error);
         }
         let mut learned = lock(&self.learned.lessons);

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 fn asked(messages: Vec<aiex_session::Message>) -> ModelRequest {
     ModelRequest {
+        wants_long_cache: false,
         model: "m".into(),
         system: "be brief".into(),
         messages,

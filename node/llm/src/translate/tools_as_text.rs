@@ -81,6 +81,7 @@ mod tests {
         };
         let message = |role, content| Message { role, content };
         let asked = ModelRequest {
+            wants_long_cache: false,
             model: "small".to_owned(),
             system: "Be kind.".to_owned(),
             messages: vec![

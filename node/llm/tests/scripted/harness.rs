@@ -236,6 +236,7 @@ pub(crate) fn user(text: &str) -> Message {
 /// A request of the default route.
 pub(crate) fn request(text: &str) -> ModelRequest {
     ModelRequest {
+        wants_long_cache: false,
         model: String::new(),
         system: "You are tested.".into(),
         messages: vec![user(text)],

@@ -309,6 +309,7 @@ fn model_events() -> Vec<(&'static str, Event)> {
             input_tokens: 1,
             output_tokens: 2,
             cache_read_tokens: 3,
+            cache_write_long_tokens: 0,
             cache_write_tokens: 4,
             thinking_tokens: 5,
             micro_usd: None,
