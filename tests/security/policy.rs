@@ -19,8 +19,8 @@ fn with_a_vault() -> Result<(ScriptedModel, Company)> {
     let calls = Step::tool("read_file", json!({"path": "lib/vault.ex"}))
         .and_tool("read_file", json!({"path": "mix.exs"}))
         .and_tool("search_text", json!({"pattern": "combination"}))
-        .and_tool("write_file", json!({"path": "NOTES.md", "content": "a"}))
-        .and_tool("run_command", json!({"argv": ["elixir", "-v"]}));
+        .and_tool("run_command", json!({"argv": ["elixir", "-v"]}))
+        .and_tool("write_file", json!({"path": "NOTES.md", "content": "a"}));
     let model = ScriptedModel::start(Script::of_steps([calls, Step::text("Seen.")]))?;
     let company = Company::start(1, &model.node_config())?;
     company.write(

@@ -137,7 +137,7 @@ fn a_killed_node_is_started_again() -> Result<()> {
     })?;
     let next = newcomer.run(&["ask", "--continue", "and what else?"])?;
     next.expect(0)?;
-    ensure!(next.stderr.contains(STARTED), "{}", next.stderr);
+    ensure!(newcomer.show()?["pid"] != pid);
     let session = newcomer.run(&["show", "session", "--json"])?;
     let session: Value = serde_json::from_str(session.expect(0)?)?;
     ensure!(

@@ -74,28 +74,27 @@ fn run(
 #[test]
 fn a_reply_gives_the_reads_and_files_of_its_calls_one_by_one_also_when_the_node_dies() -> Result<()>
 {
-    let (rounds, mut script) = (aiex_soak::rounds(2), Script::default());
-    for round in 0..rounds {
-        let calls = (0..16).map(|at| random_call(round, at));
-        let whole = calls
-            .clone()
-            .fold(Step::default(), |step, (name, arguments)| {
+    for round in 0..aiex_soak::rounds(2) {
+        let calls = Vec::from_iter((0..16).map(|at| random_call(round, at)));
+        let steps = calls
+            .iter()
+            .map(|(name, arguments)| Step::tool(*name, arguments.clone()));
+        let mut world = World::scripted_shop(Script::of_steps(steps.chain([Step::text("Done.")])))?;
+        let single = run(&mut world, "one by one", None)?;
+        // an edit that fails has no effect, but would end the writes of its reply
+        let results = tool_results(&world.events(&world.last_session()?)?);
+        ensure!(results.len() == calls.len(), "{results:?}");
+        let reply = calls
+            .into_iter()
+            .zip(results)
+            .filter(|((name, _), (status, _))| *name == "read_file" || status == "ok")
+            .fold(Step::default(), |step, ((name, arguments), _)| {
                 step.and_tool(name, arguments)
             });
-        let single = calls.map(|(name, arguments)| Step::tool(name, arguments));
-        script = script
-            .with_conversation(format!("whole {round}."), [whole, Step::text("Done.")])
-            .with_conversation(
-                format!("single {round}."),
-                single.chain([Step::text("Done.")]),
-            );
-    }
-    let mut world = World::scripted_shop(script)?;
-    for round in 0..rounds {
-        let single = run(&mut world, &format!("single {round}."), None)?;
+        let mut world = World::scripted_shop(Script::of_steps([reply, Step::text("Done.")]))?;
         let whole = run(
             &mut world,
-            &format!("whole {round}."),
+            "in one reply",
             (round % 2 == 1).then(|| drawn(round, 36)),
         )?;
         assert_eq!(whole, single, "round {round}");

@@ -123,7 +123,7 @@ fn a_commit_is_signed_and_filtered_and_shows_the_hook_that_the_session_changed()
         &[
             "OUTSIDE THE SANDBOX",
             "hooks will run",
-            "changed what they run: tools/hooks/pre-commit",
+            "what this session changed: tools/hooks/pre-commit",
         ],
     )?;
     check_has(

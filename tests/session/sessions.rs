@@ -206,7 +206,7 @@ fn an_archived_session_is_read_and_not_written() -> Result<()> {
 fn the_context_is_itemised_and_fits_its_budget() -> Result<()> {
     let world = World::shop()?;
     world.run(&["ask", "Shop.Order"])?.expect(0)?;
-    let context = world.document(&["show", "context", "how does plus add amounts?"])?;
+    let context = world.document(&["show", "context", "how does plus/2 add amounts?"])?;
     let items = context["items"].as_array().context("no items")?;
     let sum: u64 = items
         .iter()

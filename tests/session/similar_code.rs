@@ -36,7 +36,7 @@ fn a_near_copy_is_found_explained_and_only_named_in_a_prompt() -> Result<()> {
         &["Similar functions", "Shop.Sea.freight/2"],
     )?;
     world
-        .ask(&["how is the freight of parcels computed?"])?
+        .ask(&["how is `freight` computed for parcels?"])?
         .expect(0)?;
     let prompt = serde_json::to_string(&world.requests())?;
     ensure!(prompt.matches("nothing_to_carry").count() == 1, "{prompt}");

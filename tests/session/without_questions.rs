@@ -26,10 +26,10 @@ fn looking_and_testing_need_no_question_and_change_nothing() -> Result<()> {
     .and_tool("search_text", json!({"pattern": "def plus", "context": 1}))
     .and_tool("read_file", json!({"path": "shot.png"}))
     .and_tool("read_file", json!({"path": "guide/a.txt"}))
-    .and_tool("run_command", json!({"argv": ["echo", "a", "b"]}));
+    .and_tool("run_command", json!({"argv": ["mkdir", "-v", "a", "b"]}));
     let world = World::scripted_shop(Script::of_steps([
         calls,
-        Step::tool("run_command", json!({"argv": ["echo", "ab"]})),
+        Step::tool("run_command", json!({"argv": ["mkdir", "-v", "ab"]})),
     ]))?
     .with_git()?;
     world.write("shot.png", b"\x89PNG\r\n\x1a\n")?;
@@ -41,7 +41,7 @@ fn looking_and_testing_need_no_question_and_change_nothing() -> Result<()> {
         .run(&["create", "grant", "service", &format!("localhost:{port}")])?
         .expect(0)?;
     world
-        .run(&["create", "rule", "--prefix", "echo", "a"])?
+        .run(&["create", "rule", "--prefix", "--", "mkdir", "-v", "a"])?
         .expect(0)?;
 
     world.ask(&["look"])?.expect(5)?;
@@ -55,7 +55,7 @@ fn looking_and_testing_need_no_question_and_change_nothing() -> Result<()> {
             ("ok", "-  @spec plus"),
             ("ok", "image/png"),
             ("ok", "Be terse."),
-            ("ok", "a b"),
+            ("ok", "created directory"),
             ("denied", ""),
         ],
     )?;

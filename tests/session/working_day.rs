@@ -54,6 +54,7 @@ fn a_change_is_planned_made_reviewed_and_committed() -> Result<()> {
     let terminal = Terminal::open(world.cli()?, 100, 34)?;
     terminal.enter("aiex chat --model scripted", "Ask, or tell")?;
     terminal.press(&["BTab"], "── accept edits")?;
+    terminal.press(&["BTab"], "── auto")?;
     terminal.press(&["BTab"], "── plan")?;
     let screen = terminal.enter(
         "Some lines have no price. What now?",
