@@ -128,7 +128,7 @@ fn joined(typed: &str, piped: &str) -> String {
     match (typed.trim().is_empty(), piped.trim().is_empty()) {
         (_, true) => typed.to_owned(),
         (true, false) => piped.to_owned(),
-        (false, false) => format!("{typed}\n\nFrom standard input:\n\n{piped}"),
+        (false, false) => [typed, aiex_contract::PIPED_INPUT, piped].concat(),
     }
 }
 

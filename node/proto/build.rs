@@ -26,7 +26,7 @@ const PEER_FILES: [&str; 5] = [
 
 /// Messages whose JSON is the output of `aiex --json`, so their field names are promised, too.
 const AS_JSON: &str = "SessionSummary NodeStatus ShardStatus ClusterStatus MemoryPart SlowCall TokenInfo Budget KeyInfo \
-    ClusterKeyReply ClusterKeyVersion KeyAge NodeKeysInfo TemplateInfo SessionCost HealthProblem RefusalRow \
+    ClusterKeyReply ClusterKeyVersion KeyAge NodeKeysInfo TemplateInfo SessionCost TaskPullRequest HealthProblem RefusalRow \
     ShowMetricsReply MetricPoint ClusterChange ProviderMetrics ConflictReport TreeConflict ConflictingSession SurvivingReplica";
 /// Fields that this JSON never has, or only when they are set.
 const LEFT_OUT: [(&str, &str); 2] = [
@@ -37,7 +37,8 @@ const LEFT_OUT: [(&str, &str); 2] = [
     ),
     (
         "skip_serializing_if = \"crate::is_default\"",
-        "TemplateInfo.source SessionSummary.cost SessionSummary.task_state SessionSummary.task_result ClusterStatus.problems ShardStatus.remedy",
+        "TemplateInfo.source SessionSummary.cost SessionSummary.task_state SessionSummary.task_result SessionSummary.task_pull_request \
+        SessionSummary.task_next_action ClusterStatus.problems ShardStatus.remedy",
     ),
 ];
 

@@ -1,5 +1,6 @@
 //! Sessions on workers, with real nodes and child processes. `tests/kubernetes/test_workers.py` has real pods.
 
+mod base_branch;
 mod databases;
 mod deaths;
 mod forge;

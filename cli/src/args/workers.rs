@@ -48,6 +48,9 @@ pub(crate) struct WorkerOptions {
     /// Call this URL when the task ends or waits for an approval
     #[arg(long, value_name = "URL")]
     pub(crate) webhook: Option<String>,
+    /// Also call it when the pull request is merged, reviewed, or changes otherwise
+    #[arg(long, requires = "webhook")]
+    pub(crate) webhook_on_pull_request: bool,
 }
 
 #[derive(Debug, Subcommand)]

@@ -9,7 +9,7 @@ use crate::person::Person;
 use aiex_proto::v1::{SetClusterRequest, ShowClusterRequest};
 
 /// The highest level that a feature of this program needs.
-pub(super) const NEWEST: u32 = aiex_contract::background::RESULTS_LEVEL;
+pub(super) const NEWEST: u32 = aiex_contract::background::FOLLOWING_LEVEL;
 
 /// Without a terminal or a yes, the node refuses the feature and names the command that raises the level.
 pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Error> {

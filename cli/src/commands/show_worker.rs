@@ -8,7 +8,8 @@ use crate::output::{Output, printable};
 use crate::present::verification_line::ladder;
 use crate::session_hints::naming;
 use aiex_contract::background::{
-    BackgroundChange, BackgroundPhase as Phase, BackgroundStatus, PublishTerms, TaskResult,
+    BackgroundChange, BackgroundPhase as Phase, BackgroundStatus, NextAction, PublishTerms,
+    TaskResult,
 };
 use aiex_worker::WorkerLink;
 use std::time::{Duration, Instant};
@@ -155,10 +156,25 @@ fn text(id: &str, status: &BackgroundStatus, theme: crate::theme::Theme) -> Stri
                 .iter()
                 .map(|it| format!("{earlier}{}", printable(&it.line()))),
         );
+        lines.extend(
+            status
+                .pull()
+                .filter(|it| !it.words().is_empty())
+                .map(|it| it.line()),
+        );
+        lines.extend(status.remarks().iter().map(|it| printable(it).into_owned()));
     }
+    let hint = match status.next_action() {
+        Some(NextAction::CheckWithBase) => {
+            "merge the base and check again, without a model: aiex publish session".to_owned()
+        }
+        next => next.and_then(NextAction::request).map_or_else(
+            || status.hint.clone(),
+            |it| status.hint.replace("TEXT", &format!("{it:?}")),
+        ),
+    };
     lines.extend(
-        (!status.hint.is_empty())
-            .then(|| naming(&printable(&status.hint), id).replace("; or ", "\nor ")),
+        (!hint.is_empty()).then(|| naming(&printable(&hint), id).replace("; or ", "\nor ")),
     );
     lines.join("\n")
 }

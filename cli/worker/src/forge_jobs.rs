@@ -24,6 +24,8 @@ pub(crate) struct OpenForge {
 
 pub(crate) enum StepError {
     Forge(aiex_forge::Error),
+    /// The task's own state is in the way.
+    Refused(Error),
     Other(Error),
 }
 
@@ -49,13 +51,13 @@ fn retries(error: &aiex_forge::Error) -> u32 {
     match error.kind {
         ForgeFailure::Unreachable => UNREACHABLE_TRIES,
         // Gitea's API learns of a repository's first push a moment later
-        ForgeFailure::Refused if error.message.contains("HTTP 404") => NOT_FOUND_TRIES,
+        ForgeFailure::Refused if error.is_not_found() => NOT_FOUND_TRIES,
         _ => 0,
     }
 }
 
 pub(crate) fn refused(message: String, hint: &str) -> StepError {
-    Error::refused(ErrorCode::Conflict, message, hint).into()
+    StepError::Refused(Error::refused(ErrorCode::Conflict, message, hint))
 }
 
 pub(crate) async fn sign_in(
@@ -79,7 +81,7 @@ impl WorkerRun {
         for _ in 0..STEPS_MAX {
             match self.forge_step().await {
                 Ok(()) => {}
-                Err(StepError::Other(error)) => return Err(error),
+                Err(StepError::Refused(error) | StepError::Other(error)) => return Err(error),
                 Err(StepError::Forge(error)) => match error.kind {
                     ForgeFailure::Moved => {}
                     ForgeFailure::RateLimited(wait)

@@ -2,6 +2,7 @@
 //!
 //! A worker owns nothing that the session's log and the seed cache cannot make again, so it may be killed at any moment.
 
+mod answering;
 mod archive;
 pub mod dependencies;
 pub mod elixir_version;
@@ -15,7 +16,9 @@ mod link;
 mod publishing;
 mod pull_text;
 mod report;
+mod review_feedback;
 mod seeds;
+mod target_branch;
 mod tasks;
 pub mod test_maps;
 mod turns;

@@ -1,25 +1,49 @@
-//! Publishes the tree that was checked. If others have pushed, it takes their commits in, and the check comes again first.
+//! Publishes the tree that was checked. If others have pushed or the target has moved, it takes their commits in, and the check comes again first.
 
 use crate::forge_jobs::{OpenForge, StepError, refused};
 use crate::pull_text;
+use crate::target_branch::NextFooting;
 use crate::worker::WorkerRun;
 use aiex_checkpoints::{ObjectId, named};
 use aiex_contract::background::{Publication, WorkerNews};
-use aiex_forge::{BranchSite, PullState};
+use aiex_forge::{BranchPlan, BranchSite, Combined, Footing, ForgeFailure, PullState};
 use std::path::{Path, PathBuf};
 
 /// Checks of one turn, while others keep pushing.
 const FOLLOWS_MAX: u32 = 6;
+/// The same while the target keeps moving. After that, the result is about an earlier commit of it.
+const TARGET_FOLLOWS_MAX: u32 = 3;
 const RESOLVE: &str =
     "the files are kept; continue with: aiex ask --background --continue \"Resolve the conflicts\"";
 
 impl WorkerRun {
     pub(crate) async fn publish(&self, forge: &OpenForge) -> Result<(), StepError> {
-        let (repository, site, (plan, tree)) = (
+        let published = self.try_to_publish(forge).await;
+        let is_refused = match &published {
+            Ok(()) => false,
+            Err(StepError::Forge(error)) => {
+                matches!(
+                    error.kind,
+                    ForgeFailure::Refused | ForgeFailure::NeedsApproval
+                ) && !error.is_not_found()
+            }
+            Err(StepError::Refused(_)) => true,
+            Err(StepError::Other(_)) => false,
+        };
+        if is_refused {
+            // the refusal says more than a failure of this would
+            let _answered = self.answer(forge, None).await;
+        }
+        published
+    }
+
+    async fn try_to_publish(&self, forge: &OpenForge) -> Result<(), StepError> {
+        let (repository, site, from) = (
             &forge.repository,
             self.locate(forge).await?,
-            self.plan(forge).await?,
+            self.footing(forge)?,
         );
+        let (plan, tree) = self.plan(forge, &from).await?;
         self.check_markers(tree)?;
         let committed = repository.commit_on(&forge.git, &plan.base_commit, &plan)?;
         if !committed.ignored.is_empty() {
@@ -27,25 +51,88 @@ impl WorkerRun {
             let note = format!("not published, as Git ignores them: {ignored}");
             self.link.doing(&note).await?;
         }
-        let is_empty = committed.head.is_none()
-            && self.work.commits.is_empty()
+        let is_unchanged = committed.head.is_none()
             && self.work.branch.anchor.as_ref().map_or(
                 site.pull.is_none() || committed.own != plan.base_commit,
                 |it| !site.exists && it.tree == self.work.base(),
             );
-        if is_empty {
+        // the sender's uncommitted work and the target's commits are no reason for a pull request
+        let has_only_followed = self.work.moved_base.is_some()
+            && !site.exists
+            && !self.work.stories.iter().any(|it| it.has_changes);
+        if self.work.commits.is_empty() && (is_unchanged || has_only_followed) {
+            self.answer(forge, None).await?;
             let nothing = WorkerNews::Published { publication: None };
             return Ok(self.link.tell(nothing).await.map(drop)?);
         }
-        let combined = repository.combine(&forge.git, &site, &plan, &committed.own)?;
+        let (next, combined) = self.combine(forge, (&site, &plan), &from, &committed.own)?;
         if let Some(commit) = combined.commit.as_ref().filter(|_| site.ended.is_none()) {
             self.link
                 .tell(WorkerNews::Committed {
                     commit: commit.clone(),
                 })
                 .await?;
-            return self.push(forge, &site, commit, tree).await;
+            let publication = Publication {
+                branch: site.name.clone(),
+                commit: commit.clone(),
+                doubt: self.doubt(forge, commit, tree)?,
+                base: self.published_base(forge, (&site, commit), next.not_merged)?,
+                ..Publication::default()
+            };
+            return self.push(forge, &site, publication).await;
         }
+        self.check_may_follow(&site, &combined)?;
+        let followed = self
+            .take_in(
+                forge,
+                (&site, [&from, &next.footing]),
+                (tree, &committed.own),
+                combined,
+            )
+            .await?
+            .into();
+        self.send_history(forge, &next.footing.commit).await?;
+        self.link
+            .tell(WorkerNews::Followed {
+                followed,
+                workspace_id: self.sync().await?,
+                feedback: String::new(),
+            })
+            .await?;
+        Ok(())
+    }
+
+    /// With the target's tip, unless only a model or more checks than are left could make that pass.
+    fn combine(
+        &self,
+        forge: &OpenForge,
+        (site, plan): (&BranchSite, &BranchPlan),
+        from: &Footing,
+        own: &str,
+    ) -> Result<(NextFooting, Combined), StepError> {
+        let on = |next: NextFooting| {
+            let combined =
+                forge
+                    .repository
+                    .combine(&forge.git, (site, plan), [from, &next.footing], own)?;
+            Ok::<_, StepError>((next, combined))
+        };
+        let (next, combined) = on(self.newest_footing(forge, site)?)?;
+        let has_moved =
+            next.footing.base.as_ref() == Some(&site.target_tip) && next.footing.base != from.base;
+        let why = if !has_moved || combined.commit.is_some() {
+            return Ok((next, combined));
+        } else if !combined.conflicts.is_empty() {
+            format!("they conflict in {}", named(&combined.conflicts))
+        } else if self.work.follows >= TARGET_FOLLOWS_MAX {
+            "more came during every check".to_owned()
+        } else {
+            return Ok((next, combined));
+        };
+        on(self.stay_behind(forge, site, why)?)
+    }
+
+    fn check_may_follow(&self, site: &BranchSite, combined: &Combined) -> Result<(), StepError> {
         if !self.work.request.terms.has_result {
             return Err(refused("the pull request has ended or has commits of others, and the task was sent below feature level 5".to_owned(), "get the changes with: aiex take session"));
         }
@@ -67,18 +154,6 @@ impl WorkerRun {
                 "try again with: aiex publish session",
             ));
         }
-        let followed = self
-            .take_in(forge, &site, (tree, &committed.own), combined)
-            .await?
-            .into();
-        self.send_history(forge, &site.onto).await?;
-        self.link
-            .tell(WorkerNews::Followed {
-                followed,
-                workspace_id: self.sync().await?,
-                feedback: String::new(),
-            })
-            .await?;
         Ok(())
     }
 
@@ -90,10 +165,11 @@ impl WorkerRun {
                 .map(|it| store.content(it))
                 .transpose()?
                 .unwrap_or_default();
-            if bytes
-                .split(|it| *it == b'\n')
-                .any(|it| it.starts_with(b"<<<<<<< task") || it.starts_with(b">>>>>>> pushed"))
-            {
+            if bytes.split(|it| *it == b'\n').any(|it| {
+                it.starts_with(b"<<<<<<< task")
+                    || it.starts_with(b">>>>>>> pushed")
+                    || it.starts_with(b">>>>>>> target")
+            }) {
                 return Err(refused(
                     format!("nothing was published: {path} still has conflict markers"),
                     RESOLVE,
@@ -107,17 +183,9 @@ impl WorkerRun {
         &self,
         forge: &OpenForge,
         site: &BranchSite,
-        commit: &str,
-        tree: ObjectId,
+        mut publication: Publication,
     ) -> Result<(), StepError> {
         let repository = &forge.repository;
-
-        let mut publication = Publication {
-            branch: site.name.clone(),
-            commit: commit.to_owned(),
-            doubt: self.doubt(forge, commit, tree)?,
-            ..Publication::default()
-        };
         let wanted = pull_text::of(
             &self.status,
             &self.link.session_id,
@@ -142,7 +210,7 @@ impl WorkerRun {
                 )
                 .await?;
         }
-        repository.push(&forge.git, commit, &site.name)?;
+        repository.push(&forge.git, &publication.commit, &site.name)?;
         let pull = match &site.pull {
             Some(known) => match repository
                 .find_pull_request(&site.name, Some(known.number))
@@ -168,6 +236,7 @@ impl WorkerRun {
                 publication.number,
                 publication.is_draft,
             ) = (Some(pull.url), Some(pull.number), pull.is_draft);
+            publication.unanswered = self.answer(forge, Some(&publication)).await?;
         }
         self.link
             .tell(WorkerNews::Published {

@@ -1,4 +1,4 @@
-//! The words of a task's commits and of its pull request. Pure.
+//! The words of a task's commits, of its pull request, and of its answers there. Pure.
 
 use aiex_contract::background::{
     BackgroundStatus, ForgeAccess, Publication, TaskResult, TurnStory,
@@ -33,44 +33,43 @@ fn subject(status: &BackgroundStatus, story: Option<&TurnStory>) -> String {
     }
 }
 
-pub(crate) fn commit_message(status: &BackgroundStatus) -> String {
+pub(crate) fn commit_message(status: &BackgroundStatus, is_merge: bool) -> String {
     let subjects = with_changes(status)
         .filter(|it| !it.is_published)
         .map(|it| subject(status, Some(it)));
     subjects
         .reduce(|all, next| all + "\n\n" + &next)
-        .unwrap_or_else(|| subject(status, None))
+        .unwrap_or_else(|| match status.work() {
+            Some(work) if is_merge => format!("Merge {}", work.branch.target),
+            _ => subject(status, None),
+        })
 }
 
-pub(crate) fn of(
-    status: &BackgroundStatus,
-    session: &str,
-    forge: &ForgeAccess,
-    pushed: &Publication,
-    target: &str,
-) -> PullRequest {
-    let told = String::from_iter(with_changes(status).flat_map(|it| {
-        [
-            "#### ".to_owned(),
-            line(&subject(status, Some(it))),
-            "\n\n".to_owned(),
-            quote(&it.answer),
-            "\n".to_owned(),
-        ]
-    }));
-    let mut summary = told[..told.floor_char_boundary(SUMMARY_BYTES_MAX)]
-        .rsplit_once('\n')
-        .unwrap_or_default()
-        .0
-        .to_owned();
-    summary += &match &forge.console_url {
+/// The request, where it says more than its headline, and the answer.
+fn told(status: &BackgroundStatus, story: &TurnStory) -> String {
+    let subject = subject(status, Some(story));
+    let request = match story.request.trim() {
+        whole if whole.is_empty() || whole == subject => String::new(),
+        whole => format!("Request:\n\n{}\nAnswer:\n\n", quote(whole)),
+    };
+    format!(
+        "#### {}\n\n{request}{}\n",
+        line(&subject),
+        quote(&story.answer)
+    )
+}
+
+fn signature(session: &str, forge: &ForgeAccess) -> String {
+    match &forge.console_url {
         Some(url) => format!(
             "\n\nWritten by a model. [The session in Aiex]({url}/console/sessions/{session}) has every step."
         ),
         None => format!("\n\nWritten by a model. `aiex show session {session}` has every step."),
-    };
-    let mut sections =
-        Vec::from_iter((!told.is_empty()).then(|| (format!("session {session}"), summary)));
+    }
+}
+
+/// The result of the commit that was pushed, and a sentence about it.
+fn result_of(status: &BackgroundStatus, pushed: &Publication) -> (TaskResult, String) {
     let report = status
         .work()
         .and_then(|it| it.present_report())
@@ -87,21 +86,88 @@ pub(crate) fn of(
             "the whole suite runs only from feature level 5",
         ),
     };
+    let mut sentence = format!("Of commit {}", code(&format!("{:.12}", pushed.commit)));
+    if let Some(base) = &pushed.base {
+        sentence += &format!(
+            ", which has {} at {}",
+            code(&base.branch),
+            code(&format!("{:.12}", base.commit))
+        );
+    }
+    if !why.is_empty() {
+        sentence += &format!(": {}", line(why));
+    }
+    if let Some(why) = pushed.base.as_ref().and_then(|it| it.not_merged.as_ref()) {
+        sentence += &format!(
+            ". It is behind that branch, whose newer commits were not merged: {}",
+            line(why)
+        );
+    }
+    (result, sentence + ".")
+}
+
+/// The comment that answers the last turn.
+pub(crate) fn answer(
+    status: &BackgroundStatus,
+    session: &str,
+    forge: &ForgeAccess,
+    pushed: Option<&Publication>,
+) -> String {
+    let work = status.work().cloned().unwrap_or_default();
+    let story = work.stories.last().cloned().unwrap_or_default();
+    let mut text = format!(
+        "#### {}\n\n{}\n",
+        line(&subject(status, Some(&story))),
+        quote(&story.answer)
+    );
+    if !story.has_changes {
+        text += "This turn changed no file. ";
+    }
+    text += &match pushed.map(|it| result_of(status, it)) {
+        Some((TaskResult::Unchanged, _)) => String::new(),
+        Some((result, sentence)) => format!("**Result: {}.** {sentence}", result.as_str()),
+        None => "Nothing was pushed.".to_owned(),
+    };
+    for part in &work.branch.unread {
+        text += &format!("\n\nThe model did not get {}.", line(part));
+    }
+    text + &signature(session, forge)
+}
+
+pub(crate) fn of(
+    status: &BackgroundStatus,
+    session: &str,
+    forge: &ForgeAccess,
+    pushed: &Publication,
+    target: &str,
+) -> PullRequest {
+    let told = String::from_iter(with_changes(status).map(|it| told(status, it)));
+    let mut summary = told[..told.floor_char_boundary(SUMMARY_BYTES_MAX)]
+        .rsplit_once('\n')
+        .unwrap_or_default()
+        .0
+        .to_owned();
+    let closing = with_changes(status).flat_map(|it| forge_text::closing_lines(&it.request));
+    for line in std::collections::BTreeSet::from_iter(closing) {
+        summary += &format!("\n\n{line}");
+    }
+    summary += &signature(session, forge);
+    let mut sections =
+        Vec::from_iter((!told.is_empty()).then(|| (format!("session {session}"), summary)));
+    let report = status
+        .work()
+        .and_then(|it| it.present_report())
+        .map(|it| &it.1);
+    let (result, sentence) = result_of(status, pushed);
     if result != TaskResult::Unchanged {
         let evidence = report
             .map(|it| forge_text::verdict(&it.verdict))
             .unwrap_or_default();
-        let why = if why.is_empty() {
-            String::new()
-        } else {
-            format!(": {}", line(why))
-        };
         sections.push((
             "result".to_owned(),
             format!(
-                "### Result: {}\n\nOf commit {}{why}.\n\n{evidence}",
-                result.as_str(),
-                code(&format!("{:.12}", pushed.commit))
+                "### Result: {}\n\n{sentence}\n\n{evidence}",
+                result.as_str()
             ),
         ));
     }

@@ -62,6 +62,11 @@ impl WorkerRun {
         } else {
             report.verdict = self.check(place, status, trees, &report.must_pass).await?;
             (report.checks, report.reason) = TaskResult::of(&report.verdict);
+            let failed = report.verdict.failed_step();
+            // a required command is often meant to fail before the task
+            if !files.is_empty() && failed.is_some_and(|it| !report.must_pass.contains(&it.name)) {
+                report.reason += &self.state_of_base(place, status, trees).await?;
+            }
             if files.is_empty() && report.checks == TaskResult::Passed {
                 report.checks = TaskResult::Unchanged;
             }
@@ -74,6 +79,23 @@ impl WorkerRun {
             })
             .await?;
         Ok(trees[1])
+    }
+
+    /// Words for a failure's reason, if the same checks fail without the task's changes.
+    async fn state_of_base(
+        &self,
+        place: &ExecutorLocation,
+        status: &BackgroundStatus,
+        [base, tree]: [ObjectId; 2],
+    ) -> Result<String, Error> {
+        let verdict = self.check(place, status, [base, base], &[]).await;
+        self.reset_to(tree)?;
+        Ok(match TaskResult::of(&verdict?) {
+            (TaskResult::Failed, why) => {
+                format!("; the base is red, too: without the task's changes, {why}")
+            }
+            _ => String::new(),
+        })
     }
 
     fn edited_dependency(&self) -> Option<String> {

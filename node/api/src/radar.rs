@@ -2,7 +2,6 @@
 
 pub(crate) mod copies;
 pub(crate) mod intake;
-mod pull_requests;
 pub(crate) mod report;
 
 use crate::services::Services;
@@ -101,10 +100,7 @@ async fn live_summary(
 }
 
 pub(crate) async fn sweep_regularly(services: Arc<Services>) {
-    tokio::join!(sweep(&services), pull_requests::follow(&services));
-}
-
-async fn sweep(services: &Services) {
+    let services = &*services;
     let radar = &services.radar;
     loop {
         tokio::time::sleep(SWEEP_EVERY).await;

@@ -9,6 +9,7 @@ mod conflicts;
 pub(crate) mod downloads;
 mod event_window;
 pub(crate) mod new_task;
+mod next_actions;
 mod overview;
 mod runbooks;
 mod session;

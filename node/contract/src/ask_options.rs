@@ -13,6 +13,9 @@ pub const IMAGE_TYPES: [&str; 4] = ["image/png", "image/jpeg", "image/gif", "ima
 /// The reasoning efforts, the lowest first.
 pub const EFFORTS: [&str; 7] = ["none", "minimal", "low", "medium", "high", "xhigh", "max"];
 
+/// Between the words of a request and the input that was piped to it.
+pub const PIPED_INPUT: &str = "\n\nFrom standard input:\n\n";
+
 /// The default is a plain request.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

@@ -4,15 +4,17 @@ mod branch;
 mod change;
 mod event;
 mod launch;
+mod pull_standing;
 mod report;
 mod request;
 mod standing;
 mod state;
 
-pub use branch::{BranchAnchor, FollowedBranch, Publication, TaskBranch};
+pub use branch::{BranchAnchor, FollowedBranch, Publication, PublishedBase, TaskBranch};
 pub use change::{BackgroundChange, BackgroundPhase, BackgroundStatus, WorkerNews};
 pub use event::BackgroundEvent;
 pub use launch::{ForgeAccess, WorkerLaunch};
+pub use pull_standing::{NextAction, PullChecks, PullReview, PullStanding, PullState, SeenPull};
 pub use report::{DeliveredFile, TaskReport, TaskResult, TurnStory};
 pub use request::{
     BackgroundPrompt, PublishTerms, RemoteSource, SenderCheckout, StandingApproval, TaskTerms,
@@ -25,6 +27,8 @@ pub use state::{BackgroundState, SentWork};
 pub const WORKERS_LEVEL: u32 = 4;
 /// The feature level from which a task has a result, follows its pull request, and can belong to a team.
 pub const RESULTS_LEVEL: u32 = 5;
+/// The feature level from which a task merges its base branch, and knows the state of its pull request.
+pub const FOLLOWING_LEVEL: u32 = 6;
 /// The cause of the `Failed` that ends a task outside of a turn, at somebody's wish.
 pub const CANCELLED: &str = "the task was cancelled";
 /// Begins the request id of the steering that holds a pull request's comments.

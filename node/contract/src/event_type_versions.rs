@@ -63,6 +63,9 @@ impl Event {
             Event::Background(
                 BackgroundEvent::BranchFollowed { .. } | BackgroundEvent::Checked { .. },
             ) => RESULTS_LEVEL,
+            Event::Background(BackgroundEvent::PullRequestChanged { .. }) => {
+                crate::background::FOLLOWING_LEVEL
+            }
             Event::SessionShared { .. }
             | Event::ToolsOffered { .. }
             | Event::TurnSteered { .. }

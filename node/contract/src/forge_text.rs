@@ -103,6 +103,26 @@ pub fn quote(text: &str) -> String {
         .collect()
 }
 
+/// The lines `Fixes #N` for what a request says that it closes in the same repository. They alone are not made inert.
+pub fn closing_lines(request: &str) -> Vec<String> {
+    let words = Vec::from_iter(request.split_whitespace());
+    let numbers = words.windows(2).filter_map(|pair| {
+        let verb = pair[0].trim_matches(['(', ':']).to_lowercase();
+        let closes = [
+            "close", "closes", "closed", "fix", "fixes", "fixed", "resolve", "resolves", "resolved",
+        ]
+        .contains(&&*verb);
+        let number = pair[1]
+            .strip_prefix('#')?
+            .trim_end_matches(['.', ',', ';', ':', ')']);
+        number.parse::<u32>().ok().filter(|_| closes)
+    });
+    numbers
+        .take(LISTED_MAX)
+        .map(|it| format!("Fixes #{it}"))
+        .collect()
+}
+
 /// A heading with a list of code spans; nothing for no items.
 pub fn list(heading: &str, items: &[String]) -> String {
     if items.is_empty() {

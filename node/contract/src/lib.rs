@@ -36,8 +36,8 @@ mod verdict;
 mod writers;
 
 pub use ask_options::{
-    AskOptions, AttachedImage, EFFORTS, IMAGE_TYPES, IMAGES_BYTES_MAX, IMAGES_MAX, TurnLimits,
-    image_of, text_and_image,
+    AskOptions, AttachedImage, EFFORTS, IMAGE_TYPES, IMAGES_BYTES_MAX, IMAGES_MAX, PIPED_INPUT,
+    TurnLimits, image_of, text_and_image,
 };
 pub use call_ids::{given_call_id, with_given_call_id};
 pub use call_plan::{

@@ -1,4 +1,4 @@
-//! Sends JSON requests to one repository's REST API. It follows no redirects.
+//! Sends JSON requests to one repository's REST API. It follows only the redirect to a log, and without the token.
 
 use crate::error::{CHECK_TOKEN, is_transient};
 use crate::remote::{http_url, is_loopback};
@@ -9,6 +9,9 @@ use std::time::Duration;
 
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 const RESPONSE_BYTES_MAX: usize = 16 << 20;
+const PAGES_MAX: usize = 10;
+/// Of a log, which may be far longer.
+const TAIL_BYTES_MAX: usize = 256 << 10;
 
 pub(crate) struct ForgeApi<'a> {
     repository: &'a ForgeRepository,
@@ -79,6 +82,49 @@ impl<'a> ForgeApi<'a> {
             .await
     }
 
+    /// All items of a list. `path` has a query.
+    pub(crate) async fn pages(&self, path: &str) -> Result<Vec<Value>, Error> {
+        let mut all = Vec::new();
+        for page in 1..=PAGES_MAX {
+            match items(&self.get(&format!("{path}&page={page}")).await?) {
+                [] => return Ok(all),
+                more => all.extend_from_slice(more),
+            }
+        }
+        Err(Error::refused(format!("there are more than {}", all.len())))
+    }
+
+    /// The end of a text. GitHub and GitLab may keep it in a storage of their own.
+    pub(crate) async fn tail(&self, path: &str) -> Result<String, Error> {
+        let failed = |error| transport_failure(self.repository, &error);
+        let request = self.client.get(format!("{}{path}", self.url));
+        let request = request.bearer_auth(self.repository.trimmed_token());
+        let mut response = request.send().await.map_err(failed)?;
+        let stored = response
+            .headers()
+            .get("location")
+            .filter(|_| response.status().is_redirection());
+        let stored = stored
+            .and_then(|it| response.url().join(it.to_str().ok()?).ok())
+            .filter(|it| it.scheme() == "https" || it.origin() == response.url().origin());
+        if let Some(url) = stored {
+            response = self.client.get(url).send().await.map_err(failed)?;
+        }
+        let mut end = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(failed)? {
+            end.extend_from_slice(&chunk);
+            if end.len() > 2 * TAIL_BYTES_MAX {
+                end.drain(..end.len() - TAIL_BYTES_MAX);
+            }
+        }
+        if !response.status().is_success() {
+            return Err(self.failure(&response, &end));
+        }
+        Ok(self
+            .repository
+            .without_token(&String::from_utf8_lossy(&end)))
+    }
+
     pub(crate) async fn post(&self, path: &str, body: &Value) -> Result<Value, Error> {
         self.send(self.client.post(format!("{}{path}", self.url)).json(body))
             .await
@@ -104,6 +150,18 @@ impl<'a> ForgeApi<'a> {
 
     /// GitHub only. Gives `data`.
     pub(crate) async fn graphql(&self, query: &str, variables: Value) -> Result<Value, Error> {
+        match self.graphql_in_part(query, variables).await? {
+            (data, None) => Ok(data),
+            (_, Some(error)) => Err(error),
+        }
+    }
+
+    /// Also gives the first error, if a part of `data` is missing.
+    pub(crate) async fn graphql_in_part(
+        &self,
+        query: &str,
+        variables: Value,
+    ) -> Result<(Value, Option<Error>), Error> {
         let url = format!("{}/graphql", self.root.trim_end_matches("/v3"));
         let answer = self
             .post_to(
@@ -112,14 +170,13 @@ impl<'a> ForgeApi<'a> {
             )
             .await?;
         let Some(cause) = answer["errors"][0]["message"].as_str() else {
-            return Ok(answer["data"].clone());
+            return Ok((answer["data"].clone(), None));
         };
         let message = format!("{url} refused: {}", self.repository.quote(cause));
-        Err(if cause.contains("rate limit") {
-            Error::rate_limited(message, None)
-        } else {
-            Error::refused(message)
-        })
+        if cause.contains("rate limit") {
+            return Err(Error::rate_limited(message, None));
+        }
+        Ok((answer["data"].clone(), Some(Error::refused(message))))
     }
 
     pub(crate) fn unexpected(&self, problem: &str) -> Error {
@@ -142,16 +199,19 @@ impl<'a> ForgeApi<'a> {
                 return Err(self.unexpected(&format!("exceeds {RESPONSE_BYTES_MAX} bytes")));
             }
         }
-        let status = response.status();
-        if status.is_success() {
+        if response.status().is_success() {
             return serde_json::from_slice(&body).map_err(|_| self.unexpected("is not JSON"));
         }
-        let cause = self.repository.quote(&error_text(&body));
+        Err(self.failure(&response, &body))
+    }
+
+    fn failure(&self, response: &reqwest::Response, body: &[u8]) -> Error {
+        let (status, cause) = (response.status(), self.repository.quote(&error_text(body)));
         let message = format!(
             "the API of {} answered HTTP {status}: {cause}",
             self.repository.url
         );
-        Err(match status.as_u16() {
+        match status.as_u16() {
             status if is_transient(status) => Error::unreachable(message),
             // GitHub reports rate limits as 403.
             403 | 429 if status == 429 || cause.contains("rate limit") => {
@@ -159,7 +219,7 @@ impl<'a> ForgeApi<'a> {
             }
             300..=399 | 401..=404 => Error::refused(message).with_remedy(CHECK_TOKEN),
             _ => Error::refused(message),
-        })
+        }
     }
 }
 
@@ -222,4 +282,16 @@ pub(crate) fn items(list: &Value) -> &[Value] {
 
 pub(crate) fn string(value: &Value) -> String {
     value.as_str().unwrap_or_default().to_owned()
+}
+
+/// Of a time as the forges write it.
+pub(crate) fn unix_s(value: &Value) -> Option<i64> {
+    Some(value.as_str()?.parse::<jiff::Timestamp>().ok()?.as_second())
+}
+
+/// For one part of a path.
+pub(crate) fn encoded(name: &str) -> String {
+    const RESERVED: &percent_encoding::AsciiSet =
+        &percent_encoding::NON_ALPHANUMERIC.remove(b'-').remove(b'_');
+    percent_encoding::utf8_percent_encode(name, RESERVED).to_string()
 }

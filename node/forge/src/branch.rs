@@ -31,6 +31,7 @@ pub struct BranchQuery<'a> {
 pub struct BranchSite {
     pub name: String,
     pub target: String,
+    pub target_tip: String,
     pub exists: bool,
     /// If it is open.
     pub pull: Option<FoundPull>,
@@ -152,6 +153,7 @@ impl ForgeRepository {
         ))
         .with_hint(SEND_AGAIN);
         let target = heads.tip(&site.target).ok_or(missing)?;
+        target.clone_into(&mut site.target_tip);
         let is_ours = has_pushed || known.number.is_some();
         match (pull, heads.tip(&site.name)) {
             (Some(pull), _) if pull.state != PullState::Open => {

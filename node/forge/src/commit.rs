@@ -69,7 +69,7 @@ impl ForgeRepository {
 
         let mut head = base.to_owned();
         if sent != git.tree_of(base)? {
-            head = commit_tree(&git, plan, &sent, &head, &plan.sent.message)?;
+            head = commit_tree(&git, plan, &sent, &[&head], &plan.sent.message)?;
         }
         if done == sent {
             return Ok(Committed {
@@ -78,7 +78,7 @@ impl ForgeRepository {
                 ignored,
             });
         }
-        head = commit_tree(&git, plan, &done, &head, &plan.done.message)?;
+        head = commit_tree(&git, plan, &done, &[&head], &plan.done.message)?;
         if !plan.allows_ci_changes {
             ci_files::check_unchanged(&git, base, &head)?;
         }
@@ -94,13 +94,14 @@ pub(crate) fn commit_tree(
     git: &ScratchGit,
     plan: &BranchPlan,
     tree: &str,
-    parent: &str,
+    parents: &[&str],
     message: &str,
 ) -> Result<String, Error> {
     let ([name, email], [committer, committer_email]) =
         (identity(&plan.author), identity(&plan.committer));
     let date = format!("@{} +0000", plan.at_unix_s.max(0));
-    let mut command = git.command(&["commit-tree", "-p", parent, tree]);
+    let mut command = git.command(&["commit-tree", tree]);
+    command.args(parents.iter().flat_map(|it| ["-p", *it]));
     command.envs([
         ("GIT_AUTHOR_NAME", &name),
         ("GIT_AUTHOR_EMAIL", &email),

@@ -56,6 +56,11 @@ impl Error {
         }
     }
 
+    /// The API knows no such thing, or hides it from this token.
+    pub fn is_not_found(&self) -> bool {
+        self.kind == ForgeFailure::Refused && self.message.contains("HTTP 404")
+    }
+
     pub(crate) fn with_hint(self, hint: &str) -> Self {
         Self {
             hint: hint.to_owned(),

@@ -194,7 +194,7 @@ impl<'a> ScratchGit<'a> {
         ))
     }
 
-    fn fetch_to(&self, id: &str, depth: usize) -> Result<String, Error> {
+    pub(crate) fn fetch_to(&self, id: &str, depth: usize) -> Result<String, Error> {
         check_object_id(id)?;
         self.remote(
             &format!("fetch {id} from"),

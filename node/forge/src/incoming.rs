@@ -2,10 +2,14 @@
 
 use crate::commit::commit_tree;
 use crate::git::{ScratchGit, filtered, path_from, records, run_with_limit, terminated, text};
+use crate::target::TARGET;
 use crate::tree::SUBMODULE_MODE;
-use crate::{BranchPlan, BranchSite, Error, ForgeRepository};
+use crate::{BranchPlan, BranchSite, Error, Footing, ForgeRepository};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+
+/// The name of the others' side in conflict markers.
+const PUSHED: &str = "pushed";
 
 /// The task's files and the branch together.
 #[derive(Debug)]
@@ -28,40 +32,59 @@ pub struct IncomingWork<'a> {
 }
 
 impl ForgeRepository {
-    /// `own` is the commit of the task's files on the plan's base.
+    /// `own` is the commit of the task's files on `from`. They are to stand on `to`.
     pub fn combine(
         &self,
         git_dir: &Path,
-        site: &BranchSite,
-        plan: &BranchPlan,
+        (site, plan): (&BranchSite, &BranchPlan),
+        [from, to]: [&Footing; 2],
         own: &str,
     ) -> Result<Combined, Error> {
         let git = ScratchGit::open(self, git_dir)?;
+        let delivered = if site.delivered == from.commit {
+            &from.files
+        } else {
+            &site.delivered
+        };
         let [base, ours, theirs] = [
-            git.tree_of(&site.delivered)?,
+            git.tree_of(delivered)?,
             git.tree_of(own)?,
-            git.tree_of(&site.onto)?,
+            git.tree_of(&to.files)?,
         ];
-        let (tree, conflicts) = match () {
+        let (tree, mut conflicts) = match () {
             () if base == theirs || ours == theirs => (ours.clone(), Vec::new()),
             () if base == ours => (theirs.clone(), Vec::new()),
-            () => merge(&git, plan, &site.delivered, [&ours, &theirs])?,
+            () => {
+                let [task, pushed] =
+                    [&ours, &theirs].map(|it| commit_tree(&git, plan, it, &[delivered], "Side"));
+                merge_commits(&git, [&task?, &pushed?], PUSHED)?
+            }
         };
-        let commit = match () {
-            () if tree != ours || !conflicts.is_empty() => None,
-            () if site.onto == plan.base_commit => Some(own.to_owned()),
-            () if tree == theirs => Some(site.onto.clone()),
-            () => Some(commit_tree(
-                &git,
-                plan,
-                &tree,
-                &site.onto,
-                &plan.done.message,
-            )?),
+        // a conflict without markers is told once, and the others until they are resolved
+        let open = to.conflicts.iter().filter(|it| {
+            has_marker(&git, &tree, it, TARGET)
+                || !from.conflicts.contains(it) && !has_marker(&git, &theirs, it, TARGET)
+        });
+        conflicts.extend(open.cloned());
+        conflicts.sort();
+        conflicts.dedup();
+        let new = |parents: &[&str]| commit_tree(&git, plan, &tree, parents, &plan.done.message);
+        let commit = match to.base.as_ref().filter(|_| to.merged_tree.is_some()) {
+            _ if tree != ours || !conflicts.is_empty() => None,
+            Some(base) => Some(new(&[&to.commit, base])?),
+            None if to.commit == plan.base_commit => Some(own.to_owned()),
+            None if tree == theirs => Some(to.commit.clone()),
+            None => Some(new(&[&to.commit])?),
+        };
+        let in_project = |it: &PathBuf| {
+            it.strip_prefix(&plan.subdirectory)
+                .unwrap_or(it)
+                .display()
+                .to_string()
         };
         Ok(Combined {
             tree,
-            conflicts,
+            conflicts: conflicts.iter().map(in_project).collect(),
             commit,
         })
     }
@@ -146,19 +169,15 @@ impl ForgeRepository {
     }
 }
 
-/// The two names are those in conflict markers.
-fn merge(
+/// Gives the tree and the paths with conflicts. In their markers, the first side is `task` and the second `other`.
+pub(crate) fn merge_commits(
     git: &ScratchGit,
-    plan: &BranchPlan,
-    base: &str,
-    trees: [&str; 2],
-) -> Result<(String, Vec<String>), Error> {
-    for (name, tree) in ["task", "pushed"].into_iter().zip(trees) {
-        git.local(&[
-            "update-ref",
-            &format!("refs/heads/{name}"),
-            &commit_tree(git, plan, tree, base, name)?,
-        ])?;
+    commits: [&str; 2],
+    other: &str,
+) -> Result<(String, Vec<PathBuf>), Error> {
+    let references = ["task", other].map(|it| format!("refs/heads/{it}"));
+    for (name, commit) in references.iter().zip(commits) {
+        git.local(&["update-ref", name, commit])?;
     }
     let output = run_with_limit(
         &mut git.command(&[
@@ -168,13 +187,13 @@ fn merge(
             "--no-messages",
             "-z",
             "task",
-            "pushed",
+            other,
         ]),
         &[],
         &git.directory,
     )?;
     // a fetch must not offer them to the forge
-    for name in ["refs/heads/task", "refs/heads/pushed"] {
+    for name in &references {
         git.local(&["update-ref", "-d", name])?;
     }
     let mut fields = records(&output.stdout);
@@ -188,30 +207,28 @@ fn merge(
             ))
         })?;
     let paths = Vec::from_iter(fields.map(path_from));
-    let conflicts = paths.iter().map(|it| {
-        it.strip_prefix(&plan.subdirectory)
-            .unwrap_or(it)
-            .display()
-            .to_string()
-    });
     Ok((
-        prefer_pushed(git, [&text(tree), trees[1]], &paths)?,
-        conflicts.collect(),
+        prefer_pushed(git, [&text(tree), commits[1]], other, &paths)?,
+        paths,
     ))
+}
+
+fn has_marker(git: &ScratchGit, tree: &str, path: &Path, side: &str) -> bool {
+    git.local(&["cat-file", "blob", &format!("{tree}:{}", path.display())])
+        .is_ok_and(|it| text(&it).contains(&format!(">>>>>>> {side}")))
 }
 
 /// Where a conflict has no markers, as in a binary or a deleted file, Git keeps ours. That would undo the others' change.
 fn prefer_pushed(
     git: &ScratchGit,
     [merged, pushed]: [&str; 2],
+    side: &str,
     conflicts: &[PathBuf],
 ) -> Result<String, Error> {
     git.local(&["read-tree", merged])?;
-    for path in conflicts.iter().map(|it| it.to_string_lossy()) {
-        if !git
-            .local(&["cat-file", "blob", &format!("{merged}:{path}")])
-            .is_ok_and(|it| text(&it).contains(">>>>>>> pushed"))
-        {
+    for path in conflicts {
+        if !has_marker(git, merged, path, side) {
+            let path = path.to_string_lossy();
             let entries = [
                 format!("{}\t{path}\0", crate::tree::NO_ENTRY).into_bytes(),
                 git.local(&[

@@ -2,7 +2,7 @@
 
 use crate::api::{ForgeApi, string};
 use crate::remote::http_url;
-use crate::{Error, ForgeFailure, ForgeKind, ForgeRepository};
+use crate::{Error, ForgeFailure, ForgeKind, ForgeRepository, PullState};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
@@ -24,13 +24,6 @@ pub struct PullRequest {
     pub is_draft: Option<bool>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PullState {
-    Open,
-    Merged,
-    Closed,
-}
-
 /// A pull request as the forge has it.
 #[derive(Debug, Clone)]
 pub struct FoundPull {
@@ -42,7 +35,7 @@ pub struct FoundPull {
     pub is_draft: bool,
     pub(crate) head: String,
     pub(crate) is_from_fork: bool,
-    document: Value,
+    pub(crate) document: Value,
 }
 
 impl ForgeKind {

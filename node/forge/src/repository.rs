@@ -49,12 +49,7 @@ impl ForgeRepository {
 
     /// Makes the forge's text one bounded line without the token.
     pub(crate) fn quote(&self, text: &str) -> String {
-        let text = match self.basic_credentials() {
-            Ok(encoded) => text
-                .replace(&encoded, "[token]")
-                .replace(self.trimmed_token(), "[token]"),
-            Err(_) => text.to_owned(),
-        };
+        let text = self.without_token(text);
         let words: Vec<_> = text.split_whitespace().collect();
         words
             .join(" ")
@@ -62,5 +57,14 @@ impl ForgeRepository {
             .filter(|c| !c.is_control())
             .take(QUOTE_CHARS_MAX)
             .collect()
+    }
+
+    pub(crate) fn without_token(&self, text: &str) -> String {
+        match self.basic_credentials() {
+            Ok(encoded) => text
+                .replace(&encoded, "[token]")
+                .replace(self.trimmed_token(), "[token]"),
+            Err(_) => text.to_owned(),
+        }
     }
 }

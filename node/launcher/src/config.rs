@@ -70,32 +70,22 @@ pub struct ForgeConfig {
 }
 
 impl ForgeConfig {
-    /// Whether a pull request of the repository at `url` is open.
+    /// The repository at `url`, with a token that is valid now.
     ///
     /// # Errors
-    /// Why the forge did not say.
-    pub async fn is_open(
+    /// When a GitHub App cannot sign in.
+    pub async fn signed_in(
         &self,
         url: String,
         token: secrecy::SecretString,
-        number: u64,
-    ) -> Result<bool, String> {
+    ) -> Result<aiex_forge::ForgeRepository, aiex_forge::Error> {
         let repository = aiex_forge::ForgeRepository {
             kind: self.kind,
             url,
             api_url: self.api_url.clone(),
             token,
         };
-        let pull = async {
-            repository
-                .signed_in(self.app_id.as_deref())
-                .await?
-                .pull_request(number)
-                .await
-        };
-        pull.await
-            .map(|it| it.state == aiex_forge::PullState::Open)
-            .map_err(|it| it.message)
+        repository.signed_in(self.app_id.as_deref()).await
     }
 }
 

@@ -1,4 +1,4 @@
-//! Turns, others' commits, merges, closings and killed workers in a seeded order, at a real Gitea.
+//! Turns, others' commits on the branch and on main, merges, closings and killed workers in a seeded order, at a real Gitea.
 
 use super::forge::WithForge;
 use super::pull_requests::each_turn;
@@ -8,6 +8,7 @@ use aiex_tests::{run_to_end, wait_until};
 use anyhow::Result;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
 /// Resolves conflicts by keeping both sides, and adds one line.
 const TURN: &str = "sed -i '/^[<=>]\\{7\\}/d' shared.txt; echo \"turn $(grep -c turn shared.txt)\" >> shared.txt; sh gate.sh x";
@@ -30,6 +31,8 @@ struct RandomHistory {
     /// The lines that others have pushed to a pull request, and their commits on the present one.
     lines: Vec<String>,
     commits: Vec<String>,
+    /// The lines that others have pushed to main, each with its commit.
+    on_main: Vec<(String, String)>,
 }
 
 impl RandomHistory {
@@ -39,7 +42,7 @@ impl RandomHistory {
         };
         let (branch, pull) = (text(&task["branch"])?, pull_path(&task)?);
         let (deed, line) = (
-            self.random.random_range(0..8),
+            self.random.random_range(0..11),
             format!("other {}.", self.random.random::<u32>()),
         );
         let commit = |branch: &str, path: &str| {
@@ -67,6 +70,13 @@ impl RandomHistory {
             }
             3 | 4 => {
                 commit("main", "main.txt")?;
+                // as a reviewer would, who cannot merge a conflict
+                if forge
+                    .git(&format!("merge-tree --write-tree HEAD origin/{branch}"))
+                    .is_err()
+                {
+                    return Ok(());
+                }
                 forge.api("PATCH", &pull, json!({"title": "Ready"}))?;
                 let merge = json!({"Do": if deed == 3 { "merge" } else { "squash" }, "delete_branch_after_merge": self.random.random::<bool>()});
                 wait_until("Gitea merges", WITHIN, || {
@@ -80,6 +90,10 @@ impl RandomHistory {
                 self.open = forge
                     .api("PATCH", &pull, json!({"state": "closed"}))
                     .map(|_| None)?;
+            }
+            6..9 => {
+                let path = if deed == 6 { "shared.txt" } else { "base.txt" };
+                self.on_main.push((commit("main", path)?, line));
             }
             _ => {}
         }
@@ -118,6 +132,24 @@ impl RandomHistory {
         )?)
     }
 
+    /// The commit that was checked has the base that the task names, with all of its lines; a newer one only for a reason.
+    fn judge_base(&self, task: &Value, shown: &str) -> Result<()> {
+        let (forge, base) = (&self.forge, text(&task["base"]["commit"])?);
+        assert_eq!(forge.git("merge-base HEAD origin/main")?, base);
+        assert_eq!(
+            forge.git("rev-parse origin/main")? == base,
+            task["base"]["not_merged"].is_null(),
+            "{task}"
+        );
+        for (commit, line) in &self.on_main {
+            let is_in_base = forge
+                .git(&format!("merge-base --is-ancestor {commit} {base}"))
+                .is_ok();
+            assert_eq!(shown.contains(line), is_in_base, "{line} in {shown}");
+        }
+        Ok(())
+    }
+
     fn judge(&self, task: &Value, turns: u64) -> Result<()> {
         let (forge, commit) = (&self.forge, text(&task["commit"])?);
         let pull = forge.api("GET", &pull_path(task)?, Value::Null)?;
@@ -137,6 +169,26 @@ impl RandomHistory {
             shown.trim()
         );
         self.lines.iter().for_each(|it| assert_has(&shown, it));
+        self.judge_base(task, &shown)?;
+        let comments = forge.api(
+            "GET",
+            &(pull_path(task)?.replace("pulls", "issues") + "/comments"),
+            Value::Null,
+        )?;
+        let marks = Vec::from_iter(
+            items(&comments)
+                .iter()
+                .filter_map(|it| it["body"].as_str()?.lines().next()),
+        );
+        assert_eq!(BTreeSet::from_iter(&marks).len(), marks.len(), "{comments}");
+        let was_open = self
+            .open
+            .as_ref()
+            .is_some_and(|it| it["pull_request"] == task["pull_request"]);
+        assert!(
+            !was_open || comments.to_string().contains(&format!("more{turns}")),
+            "{comments}"
+        );
         assert_eq!(shown.matches("turn").count() as u64, turns, "{shown}");
         self.commits.iter().try_for_each(|it| {
             forge
@@ -164,14 +216,16 @@ fn the_forge_shows_the_tree_of_the_result_or_the_task_says_why_not() -> Result<(
         open: None,
         lines: Vec::new(),
         commits: Vec::new(),
+        on_main: Vec::new(),
     };
     // a step's output is cut after 4,000 characters
     for turn in 1..=aiex_soak::rounds(2).min(50) {
-        let task = history.turn(if turn == 1 {
-            "--pull-request work"
+        let how = if turn == 1 {
+            "--pull-request"
         } else {
-            "--continue more"
-        })?;
+            "--continue"
+        };
+        let task = history.turn(&format!("{how} more{turn}"))?;
         println!(
             "turn {turn}: {} {} {}",
             task["state"], task["pull_request"], task["reason"]

@@ -65,6 +65,7 @@ pub(super) fn terms(
         pull_request: options.add_to,
         team: options.team.clone().or_else(|| is_in_ci.then(String::new)),
         tells_of_waiting: options.webhook.is_some(),
+        tells_of_pull_request: options.webhook_on_pull_request,
         author: author.unwrap_or_default(),
         checkout_id: project.executor_id.clone(),
         head: Head::of(&project.root)

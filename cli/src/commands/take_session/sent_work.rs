@@ -4,6 +4,7 @@ use crate::commands::checkpoints::with_store;
 use crate::commands::send_session::{UNCOMMITTED_MAX, origin::git};
 use crate::error::Error;
 use crate::invocation::Invocation;
+use crate::output::printable;
 use aiex_checkpoints::{MergeSide, ObjectId, named};
 use aiex_contract::background::BackgroundStatus;
 use aiex_worker::WorkerLink;
@@ -88,6 +89,8 @@ fn warn_of_start(
 ) {
     if work.new_base.is_some() {
         output.note("the task has moved on to newer commits, so only its changes since then are taken; if this checkout lacks those commits, run: git pull");
+    } else if work.moved_base.is_some() {
+        output.note(&format!("the task has merged {}, and only its own changes are taken; if this checkout lacks that branch's commits, run: git pull", printable(&work.branch.target)));
     } else if let Some(start) = lacking {
         output.warn(&format!("the task started from commit {start:.12}, which this branch does not contain; only the task's own changes are taken"));
     }

@@ -121,7 +121,7 @@ fn accept(
 }
 
 /// The listener may be a unix socket, whose addresses the standard library's `TcpListener` refuses.
-pub(crate) fn accept_next(listener: &OwnedFd) -> rustix::io::Result<OwnedFd> {
+pub(crate) fn accept_next(listener: &impl AsFd) -> rustix::io::Result<OwnedFd> {
     #[cfg(target_os = "linux")]
     return rustix::net::accept_with(listener, rustix::net::SocketFlags::CLOEXEC);
     #[cfg(not(target_os = "linux"))]

@@ -13,17 +13,17 @@ use crate::{
 
 pub const TESTS: &[(&str, fn())] = &[
     ("private_files_are_hidden", || {
-        on_every_tier(private_files_are_hidden)
+        on_every_tier(private_files_are_hidden);
     }),
     ("only_listed_hosts_are_reached", || {
-        on_every_tier(only_listed_hosts_are_reached)
+        on_every_tier(only_listed_hosts_are_reached);
     }),
     ("git_commits_inside", || on_every_tier(git_commits_inside)),
     ("no_child_outlives_its_command", || {
-        on_every_tier(no_child_outlives_its_command)
+        on_every_tier(no_child_outlives_its_command);
     }),
     ("the_doctor_finds_all_that_a_verdict_needs", || {
-        on_every_tier(the_doctor_finds_all_that_a_verdict_needs)
+        on_every_tier(the_doctor_finds_all_that_a_verdict_needs);
     }),
 ];
 

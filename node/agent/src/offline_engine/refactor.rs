@@ -103,15 +103,19 @@ pub(super) fn run(
     if edited.was_skipped("compile") {
         plan.warnings.extend(unproved(&plan)?);
     }
+    Ok(outcome(request, &plan, &describe(&plan), &edited.output))
+}
+
+fn outcome(request: &Request, plan: &Plan, described: &str, verdict: &str) -> String {
     let is_certain = plan
         .warnings
         .iter()
         .all(|warning| warning.weight != Weight::Code)
-        && !edited.output.contains("check manually:");
+        && !verdict.contains("check manually:");
     let mut done = format!(
-        "{}: {title}.\n\n{}",
+        "{}: {}.\n\n{described}",
         if is_certain { "Done" } else { "Changed" },
-        describe(&plan)
+        plan.title
     );
     if request.operation == Refactoring::UnderscoreUnused && !request.name.is_empty() {
         let kept = request.name.replace(',', "`, `");
@@ -120,7 +124,7 @@ pub(super) fn run(
     if !is_certain {
         done.push_str("\nCheck the places above: they may still use the old code, and passing tests do not rule that out.\n");
     }
-    Ok(done)
+    done
 }
 
 fn edit_request(plan: &Plan, sources: &IndexedSources<'_>) -> Result<ToolRequest, EngineRefusal> {

@@ -93,10 +93,20 @@ pub(super) async fn find(
     }
     let (person, relation) = (participant(permit), wanted.relation());
     let state = wanted.state.as_str();
-    if !["", "idle", "active", "running", "waiting", "archived"].contains(&state) {
+    if ![
+        "",
+        "idle",
+        "active",
+        "running",
+        "waiting",
+        "archived",
+        "needs_action",
+    ]
+    .contains(&state)
+    {
         return Err(Refusal::invalid(
             format!("{state:.40?} is not a state of a session"),
-            "use idle, active, running, waiting or archived",
+            "use idle, active, running, waiting, archived or needs_action",
         ));
     }
     let query = SessionQuery {
@@ -148,7 +158,9 @@ fn filter(
 ) -> SummaryFilter {
     let (named, state) = (wanted.owner.clone(), wanted.state.clone());
     let is_wanted = move |it: &SessionSummary| {
-        ["", &it.owner].contains(&&*named) && ["", "active", it.state()].contains(&&*state)
+        ["", &it.owner].contains(&&*named)
+            && (["", "active", it.state()].contains(&&*state)
+                || state == "needs_action" && it.next_action().is_some())
     };
     let words = words(wanted);
     let has_words = move |summary: &SessionSummary| {

@@ -405,6 +405,19 @@ impl SessionService {
                 .and_then(|it| it.result())
                 .map_or("", |it| it.as_str())
                 .to_owned(),
+            task_pull_request: summary
+                .task
+                .as_ref()
+                .and_then(|it| it.pull.as_ref())
+                .map(|it| v1::TaskPullRequest {
+                    number: it.number,
+                    url: it.url.clone(),
+                    states: it.words().into_iter().map(str::to_owned).collect(),
+                }),
+            task_next_action: summary
+                .next_action()
+                .and_then(|it| serde_json::json!(it).as_str().map(str::to_owned))
+                .unwrap_or_default(),
         }
     }
 

@@ -69,6 +69,9 @@ struct NewTask {
     /// Also call it when an approval is awaited.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     webhook_on_waiting: bool,
+    /// And when the state of the pull request has changed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    webhook_on_pull_request: bool,
     /// Shell commands that the result depends on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     must_pass: Vec<String>,
@@ -371,6 +374,7 @@ impl NewTask {
                 pull_request: self.pull_request,
                 team: Some(self.team),
                 tells_of_waiting: self.webhook_on_waiting,
+                tells_of_pull_request: self.webhook_on_pull_request,
                 ..TaskTerms::default()
             },
             request_id,

@@ -4,8 +4,8 @@ use super::rows;
 use crate::services::Services;
 use aiex_agent::PolicyEnforcer as _;
 use aiex_contract::background::{
-    BackgroundChange, BackgroundStatus, RESULTS_LEVEL, RemoteSource, WORKERS_LEVEL, WorkerNews,
-    WorkerRequest,
+    BackgroundChange, BackgroundStatus, FOLLOWING_LEVEL, RESULTS_LEVEL, RemoteSource,
+    WORKERS_LEVEL, WorkerNews, WorkerRequest,
 };
 use aiex_contract::{Obstacle, Participant};
 use aiex_governance::Refusal;
@@ -38,12 +38,8 @@ pub(super) async fn change_here(
             }
         }
     }
-    if let News {
-        news: WorkerNews::Submodule { url },
-        ..
-    } = &change
-    {
-        check_submodule(services, &principal.user, session, url).await?;
+    if let News { news, .. } = &mut change {
+        prepare_news(services, principal, session, news).await?;
     }
     let is_routine = matches!(
         change,
@@ -61,6 +57,7 @@ pub(super) async fn change_here(
         rows::announce(services, session, principal, false).await?;
     }
     status.gives_results = gives_results(services);
+    status.follows_base = services.coordinator.table().feature_level >= FOLLOWING_LEVEL;
     if is_taken {
         let attempts = status
             .state
@@ -76,6 +73,42 @@ pub(super) async fn change_here(
         services.workers.wake.notify_one();
     }
     Ok(status)
+}
+
+async fn prepare_news(
+    services: &Services,
+    principal: &Principal,
+    session: SessionId,
+    news: &mut WorkerNews,
+) -> Result<(), Refusal> {
+    match news {
+        WorkerNews::Submodule { url } => {
+            check_submodule(services, &principal.user, session, url).await?;
+        }
+        WorkerNews::Published {
+            publication: Some(it),
+        } if it.number.is_some() => {
+            super::pull_requests::watch(services, session).await?;
+        }
+        WorkerNews::Followed { feedback, .. } => {
+            *feedback = feedback
+                .split_inclusive('\n')
+                .map(without_secrets_of_log)
+                .collect();
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+/// A job has secrets that neither the session's readers nor the model may see.
+fn without_secrets_of_log(line: &str) -> String {
+    let mut check: serde_json::Value = serde_json::from_str(line).unwrap_or_default();
+    let Some(log) = check["end_of_log"].as_str() else {
+        return line.to_owned();
+    };
+    check["end_of_log"] = aiex_security::redact(log).into_owned().into();
+    format!("{check}\n")
 }
 
 async fn check_change(

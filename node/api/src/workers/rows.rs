@@ -60,6 +60,32 @@ pub(super) async fn announce(
     Err(changed_meanwhile())
 }
 
+/// Only a session with a row gets its webhook called. This one starts no worker.
+pub(super) async fn keep_for_webhook(
+    services: &Services,
+    session: SessionId,
+    user: &str,
+) -> Result<(), Refusal> {
+    let known = list(services)
+        .await?
+        .into_iter()
+        .find(|it| it.session == session);
+    let stored = known.unwrap_or_else(|| StoredRow {
+        session,
+        row: WorkerRow {
+            user: user.to_owned(),
+            team: team_of(services, user),
+            ..WorkerRow::default()
+        },
+        version: 0,
+    });
+    let row = WorkerRow {
+        asked_unix_ms: now_unix_ms(),
+        ..stored.row.clone()
+    };
+    stored.replace(services, Some(row)).await
+}
+
 async fn try_announce(
     services: &Services,
     session: SessionId,

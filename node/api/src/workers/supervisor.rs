@@ -37,7 +37,11 @@ const NOTHING_LOST: &str = "the files are kept: once this is fixed, continue wit
 
 /// Never ends by itself. Without rows it only waits for the registry to change.
 pub(crate) async fn supervise(services: Arc<Services>) {
-    tokio::join!(supervise_rows(&services), evict_seeds(&services));
+    tokio::join!(
+        supervise_rows(&services),
+        evict_seeds(&services),
+        super::pull_requests::follow(&services)
+    );
 }
 
 /// Also after workers were turned off.
@@ -390,7 +394,9 @@ impl<'s> Supervised<'s> {
         else {
             return Ok(());
         };
-        let kind = if self.status.phase.is_at_rest() {
+        let kind = if work.untold_end == work.pull_change {
+            "task.pull_request"
+        } else if self.status.phase.is_at_rest() {
             "task.ended"
         } else {
             "task.waiting"

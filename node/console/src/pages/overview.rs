@@ -2,7 +2,7 @@
 
 use super::ConsolePage;
 use super::spend::{self, DailySpend};
-use super::{approvals, cluster, sessions};
+use super::{approvals, cluster, next_actions, sessions};
 use crate::Topic;
 use crate::html::format::{counted, days_from, dollars, today};
 use crate::html::widgets::{card_of, cells, figure, heading, table};
@@ -19,11 +19,12 @@ const ACTIVE_COUNTED_MAX: u32 = 200;
 pub(super) async fn page(viewer: &Viewer) -> ConsolePage {
     let yesterday = days_from(today(), -1).to_string();
     let find = |wanted| viewer.card("session.list", viewer.sessions(wanted));
-    let (status, metrics, usage, inbox, active, expensive) = tokio::join!(
+    let (status, metrics, usage, inbox, tasks, active, expensive) = tokio::join!(
         viewer.card("cluster.read", viewer.show_cluster(Default::default())),
         viewer.card("cluster.read", viewer.show_metrics(Default::default())),
         viewer.card("budget.read", spend::read(viewer)),
         viewer.card("session.write", approvals::inbox(viewer)),
+        find(next_actions::wanted()),
         find(v1::FindSessionsRequest {
             state: "active".to_owned(),
             limit: ACTIVE_COUNTED_MAX,
@@ -43,6 +44,7 @@ pub(super) async fn page(viewer: &Viewer) -> ConsolePage {
     };
     let body = html! {
         (heading("Overview", html! { small { (today().strftime("%A %-d %B, UTC")) } (super::new_task::button(viewer)) }))
+        (next_actions::card(viewer, tasks.as_ref()))
         @if let Some(Ok(status)) = &status { (cluster::health(status)) }
         dl.card.figures {
             (figure_of("Waiting for you", &inbox, waiting))

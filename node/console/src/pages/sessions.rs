@@ -11,10 +11,11 @@ use aiex_proto::v1;
 use maud::{Markup, html};
 
 const PAGE_SESSIONS: u32 = 50;
-const STATES: [(&str, &str); 5] = [
+const STATES: [(&str, &str); 6] = [
     ("", "Any"),
     ("active", "Running or waiting"),
     ("waiting", "Waiting"),
+    ("needs_action", "Tasks that need an action"),
     ("idle", "Idle"),
     ("archived", "Archived"),
 ];
@@ -91,8 +92,24 @@ pub(super) fn name(viewer: &Viewer, session: &v1::SessionSummary) -> Markup {
 }
 
 pub(super) fn state_pill(session: &v1::SessionSummary) -> Markup {
-    html! { @if session.awaited_calls.is_empty() { @let state = session.shown_state();
-    span.pill.fine[state == "passed"].bad[["failed", "error"].contains(&state)].warn[["unchecked", "needs an answer"].contains(&state)] { (state) } } @else { span.pill.warn { "waiting for you" } } }
+    let state = session.shown_state();
+    let is_fine = ["passed", "approved"].contains(&state);
+    let is_bad = ["failed", "error", "conflicting", "checks failed"].contains(&state);
+    let is_warning = [
+        "unchecked",
+        "needs an answer",
+        "changes requested",
+        "behind its base",
+    ]
+    .contains(&state);
+    html! {
+        @if session.awaited_calls.is_empty() {
+            span.pill.fine[is_fine].bad[is_bad].warn[is_warning] {
+                @if let Some(pull) = &session.task_pull_request { "#" (pull.number) " " }
+                (state)
+            }
+        } @else { span.pill.warn { "waiting for you" } }
+    }
 }
 
 /// Of one day, or of all for none. Unknown is not zero.

@@ -5,7 +5,9 @@ use crate::html::markdown::{is_web_link, markdown};
 use crate::html::widgets::action;
 use crate::problem::Fetched;
 use crate::viewer::Viewer;
-use aiex_contract::background::{BackgroundPhase as Phase, BackgroundStatus, SentWork, TaskResult};
+use aiex_contract::background::{
+    BackgroundPhase as Phase, BackgroundStatus, NextAction, SentWork, TaskResult,
+};
 use aiex_display::{one_line, visible};
 use aiex_proto::v1;
 use maud::{Markup, html};
@@ -57,12 +59,19 @@ pub(super) fn card(
             div role="status" {
                 (headline(status))
                 @if !status.reason.is_empty() { p.said { (visible(&status.reason)) } }
+                @if status.phase.is_at_rest() {
+                    @if let Some(pull) = status.pull().filter(|it| !it.words().is_empty()) { p { b { "Pull request: " (pull.words().join(", ")) } } }
+                    @for remark in status.remarks() { p { small { (visible(&remark)) } } }
+                }
                 @if status.phase == Phase::Failed {
                     small { (visible(&status.hint.replace("--continue", &format!("--session {id}")))) }
                 }
             }
             div.row {
                 @if let Some(url) = approval { a.button.primary href=(url) { "Review the call" } }
+                @if may_act && status.next_action().is_some_and(|it| it.request().is_some() || it == NextAction::CheckWithBase) {
+                    (super::next_actions::button(session))
+                }
                 (published(status, work))
                 @if work.tree != work.base() {
                     a.button href={ "/console/sessions/" (id) "/changes" } {
@@ -115,7 +124,7 @@ fn published(status: &BackgroundStatus, work: &SentWork) -> Markup {
     html! {
         @if let Some(it) = &work.publication {
             @if let Some(url) = it.pull_request.as_ref().filter(|it| is_web_link(it)) {
-                a.button.primary[status.result() == Some(TaskResult::Passed)] href=(url) rel="noreferrer" {
+                a.button.primary[status.next_action() == Some(NextAction::Merge)] href=(url) rel="noreferrer" {
                     @if it.is_draft { "Draft pull request" } @else { "Pull request" }
                     @if let Some(number) = it.number { " #" (number) }
                 }
@@ -129,7 +138,7 @@ fn is_unpublished(work: &SentWork) -> bool {
     work.branch
         .anchor
         .as_ref()
-        .is_none_or(|it| it.tree != work.tree)
+        .is_none_or(|it| it.tree != work.tree || it.merged_tree.is_some())
 }
 
 fn next(status: &BackgroundStatus, work: &SentWork) -> Markup {

@@ -16,6 +16,10 @@ pub struct TaskBranch {
     pub conflicts: Vec<String>,
     /// Files with a filter, and submodules, that others changed. The worker has their earlier version.
     pub outdated: Vec<String>,
+    /// The time of the newest comment or review that a turn has read, by the forge's clock.
+    pub read_until_unix_s: i64,
+    /// What the last turn did not get of comments and checks, and why.
+    pub unread: Vec<String>,
 }
 
 /// A commit at the forge, and the same files as a worker's tree. What differs from that tree is unpublished.
@@ -23,6 +27,12 @@ pub struct TaskBranch {
 pub struct BranchAnchor {
     pub commit: String,
     pub tree: String,
+    /// The newest commit of the target that `tree` has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub base: Option<String>,
+    /// Git's tree of `commit` merged with `base`, until a commit with both as parents is pushed. `tree` has its files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub merged_tree: Option<String>,
 }
 
 /// The task after it has taken in what happened at the forge.
@@ -32,6 +42,9 @@ pub struct FollowedBranch {
     pub tree: String,
     /// The task's changes count from the anchor on, as after a merge.
     pub starts_anew: bool,
+    /// The files from which they count, after the target's changes came in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moved_base: Option<String>,
     /// For a transcript.
     pub news: String,
 }
@@ -50,6 +63,33 @@ pub struct Publication {
     /// How the commit's code differs from the code that was checked.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub doubt: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub base: Option<PublishedBase>,
+    /// Why the turn's answer is not on the pull request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unanswered: Option<String>,
+}
+
+/// The newest commit of a pull request's target that was checked together with its changes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct PublishedBase {
+    pub branch: String,
+    pub commit: String,
+    /// Why the target's newer commits were left out.
+    pub not_merged: Option<String>,
+}
+
+impl PublishedBase {
+    pub fn line(&self, has_moved: bool) -> String {
+        let (branch, commit) = (&self.branch, &self.commit);
+        let since = match &self.not_merged {
+            Some(why) => format!("; its newer commits were not merged: {why}"),
+            None if has_moved => ", which has moved since".to_owned(),
+            None => String::new(),
+        };
+        format!("the result is about {branch} at {commit:.12}{since}")
+    }
 }
 
 impl Publication {

@@ -1,8 +1,8 @@
 //! What people, workers and nodes ask of a session about its worker, and the one answer that all of them get.
 
 use super::{
-    BackgroundPrompt, BackgroundState, FollowedBranch, Publication, PublishTerms, SentWork,
-    TaskReport, TaskResult, WorkerJob, WorkerRequest,
+    BackgroundPrompt, BackgroundState, FollowedBranch, NextAction, Publication, PublishTerms,
+    PullStanding, SeenPull, SentWork, TaskReport, TaskResult, WorkerJob, WorkerRequest,
 };
 use crate::{Event, Obstacle, Restrictions, Seq};
 use serde::{Deserialize, Serialize};
@@ -98,6 +98,11 @@ pub enum WorkerNews {
     Published {
         publication: Option<Publication>,
     },
+    /// From the node, which asked the forge while `head_seq` was the session's last event.
+    PullSeen {
+        seen: SeenPull,
+        head_seq: Seq,
+    },
     /// Another worker would fare no better.
     GaveUp {
         failure: Obstacle,
@@ -158,6 +163,8 @@ pub struct BackgroundStatus {
     pub follows_senders_git: bool,
     /// A task that is sent now gets a result.
     pub gives_results: bool,
+    /// All nodes keep what a worker needs to merge a pull request's target.
+    pub follows_base: bool,
     pub turns: u32,
     /// The subjects who may continue the task when it is at rest, beside its driver.
     pub may_pick_up: Vec<String>,
@@ -184,6 +191,34 @@ impl BackgroundStatus {
         self.state.standing.as_ref()?.result()
     }
 
+    pub fn pull(&self) -> Option<&PullStanding> {
+        self.state.standing.as_ref()?.pull.as_deref()
+    }
+
+    pub fn next_action(&self) -> Option<NextAction> {
+        self.state.standing.as_ref()?.next_action()
+    }
+
+    /// What people should know of the base and of the talk with reviewers, a line each.
+    pub fn remarks(&self) -> Vec<String> {
+        let Some(work) = self.work() else {
+            return Vec::new();
+        };
+        let has_moved = self.pull().is_some_and(|it| it.is_behind);
+        let published = work.publication.iter();
+        let base = published.clone().flat_map(|it| &it.base);
+        let unanswered = published.flat_map(|it| &it.unanswered);
+        base.map(|it| it.line(has_moved))
+            .chain(unanswered.map(|it| format!("the answer was not posted: {it}")))
+            .chain(
+                work.branch
+                    .unread
+                    .iter()
+                    .map(|it| format!("the model did not get {it}")),
+            )
+            .collect()
+    }
+
     pub fn is_open_to(&self, person: &crate::Participant) -> bool {
         self.driver == person.user
             || self.phase.is_at_rest() && self.may_pick_up.iter().any(|it| person.is(it))
@@ -207,6 +242,8 @@ impl BackgroundStatus {
             "has_changes": self.work().is_some_and(|it| it.tree != it.base()),
             "branch": published.map(|it| &it.branch), "commit": published.map(|it| &it.commit),
             "pull_request": published.and_then(|it| it.pull_request.as_ref()),
+            "base": published.and_then(|it| it.base.as_ref()),
+            "pull_request_state": self.pull(), "next_action": self.next_action(), "remarks": self.remarks(),
         })
     }
 }

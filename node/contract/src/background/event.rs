@@ -1,6 +1,8 @@
 //! What happens to a session on its way to a worker and back.
 
-use super::{FollowedBranch, Publication, PublishTerms, TaskReport, WorkerJob, WorkerRequest};
+use super::{
+    FollowedBranch, Publication, PublishTerms, PullStanding, TaskReport, WorkerJob, WorkerRequest,
+};
 use crate::{Content, Obstacle};
 use serde::{Deserialize, Serialize};
 
@@ -73,6 +75,10 @@ pub enum BackgroundEvent {
     Published {
         publication: Option<Publication>,
     },
+    /// The forge says something else of the pull request than before.
+    PullRequestChanged {
+        pull: PullStanding,
+    },
     /// The webhook was called; with an error when it was given up.
     Notified {
         error: Option<String>,
@@ -102,6 +108,7 @@ impl BackgroundEvent {
             Self::PublishRequested { .. } => "publish_requested",
             Self::PublishIntended { .. } => "publish_intended",
             Self::Published { .. } => "published",
+            Self::PullRequestChanged { .. } => "pull_request_changed",
             Self::Notified { .. } => "notified",
         }
     }
@@ -127,6 +134,7 @@ impl BackgroundEvent {
             Self::Published {
                 publication: Some(it),
             } => it.line(),
+            Self::PullRequestChanged { pull } => pull.line(),
             Self::Published { publication: None } => {
                 "nothing was published: no file has changed".to_owned()
             }

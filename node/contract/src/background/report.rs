@@ -43,6 +43,9 @@ pub struct DeliveredFile {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TurnStory {
     pub asked: String,
+    /// The whole request, shortened, and without piped input.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub request: String,
     pub answer: String,
     pub ends_with_question: bool,
     pub has_changes: bool,

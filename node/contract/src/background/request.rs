@@ -57,6 +57,9 @@ pub struct TaskTerms {
     pub team: Option<String>,
     /// The webhook is also called when an approval is awaited.
     pub tells_of_waiting: bool,
+    /// And when the state of the pull request has changed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub tells_of_pull_request: bool,
     /// `Name <address>`, until another person takes over.
     pub author: String,
     /// The sender's checkout, its commit, and its paths that differ from that.

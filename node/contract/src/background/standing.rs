@@ -1,6 +1,8 @@
 //! A task's state and result in a few bytes. Lists and the session's own status fold the same events with this.
 
-use super::{BackgroundEvent as Step, BackgroundPhase as Phase, TaskResult};
+use super::{
+    BackgroundEvent as Step, BackgroundPhase as Phase, NextAction, PullStanding, TaskResult,
+};
 use crate::{Event, TurnEnd};
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +15,9 @@ pub struct TaskStanding {
     publishes: bool,
     /// The first session of its `--best-of`.
     pub attempt_of: Option<String>,
+    /// Its last pull request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pull: Option<Box<PullStanding>>,
 }
 
 impl TaskStanding {
@@ -29,6 +34,15 @@ impl TaskStanding {
         self.phase.is_at_rest().then_some(self.result)
     }
 
+    /// `None` while the task works, or waits for others.
+    pub fn next_action(&self) -> Option<NextAction> {
+        match self.phase {
+            Phase::Done => NextAction::of(self.result, self.pull.as_deref()),
+            Phase::Failed => Some(NextAction::SeeError),
+            _ => None,
+        }
+    }
+
     /// There is none for a session that is not on a worker, or was sent below [`super::RESULTS_LEVEL`].
     pub fn apply(standing: &mut Option<Self>, event: &Event) {
         match (event, standing.as_mut()) {
@@ -43,6 +57,7 @@ impl TaskStanding {
                     is_queued: false,
                     publishes: request.publish.is_some(),
                     attempt_of: request.attempts.first().cloned(),
+                    pull: None,
                 });
             }
             (Event::Background(Step::SessionTaken { .. }), _) => *standing = None,
@@ -79,6 +94,10 @@ impl TaskStanding {
             Step::Waiting { is_queued, .. } => self.is_queued = *is_queued,
             Step::ExecutorAssigned { .. } => self.is_queued = false,
             Step::TreeSaved { .. } => self.result = TaskResult::Unchecked,
+            // after a merge or a closing, the work goes on without that pull request
+            Step::BranchFollowed { followed } if followed.branch.number.is_none() => {
+                self.pull = None;
+            }
             Step::Checked { report, .. } => {
                 self.result = report.result();
                 self.phase = if self.publishes {
@@ -92,6 +111,16 @@ impl TaskStanding {
             }
             Step::Published { publication } => {
                 self.phase = Phase::Done;
+                if let Some(it) = publication {
+                    self.pull = it.number.zip(it.pull_request.clone()).map(|(number, url)| {
+                        Box::new(PullStanding {
+                            number,
+                            url,
+                            is_behind: it.base.as_ref().is_some_and(|it| it.not_merged.is_some()),
+                            ..PullStanding::default()
+                        })
+                    });
+                }
                 if self.result == TaskResult::Passed
                     && publication.as_ref().is_some_and(|it| it.doubt.is_some())
                 {
@@ -103,6 +132,7 @@ impl TaskStanding {
             }
             Step::Failed { .. } if self.phase == Phase::Publishing => self.phase = Phase::Failed,
             Step::Failed { .. } => self.break_off(Phase::Failed),
+            Step::PullRequestChanged { pull } => self.pull = Some(pull.clone().into()),
             Step::Recalled => self.phase = Phase::Recalled,
             _ => {}
         }

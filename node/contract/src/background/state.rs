@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 /// Of earlier executors, and of commits that may be on the branch.
 const REMEMBERED_MAX: usize = 64;
 const STORIES_MAX: usize = 10;
+const REQUEST_BYTES_MAX: usize = 3_000;
 /// Of the last answer, and of earlier ones.
 const ANSWER_BYTES_MAX: [usize; 2] = [16_000, 3_000];
 
@@ -64,6 +65,12 @@ pub struct SentWork {
     pub branch: TaskBranch,
     /// See [`Self::base`].
     pub new_base: Option<String>,
+    /// The same with the changes of the target that came in since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub moved_base: Option<String>,
+    /// `untold_end` is this if only the pull request has changed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pull_change: Option<Seq>,
     /// The last one, with its event.
     pub report: Option<(Seq, TaskReport)>,
     /// The turns of the present pull request.
@@ -118,7 +125,10 @@ impl BackgroundState {
 impl SentWork {
     /// The tree from which the task's changes count: the one that was sent, or the target after a merge.
     pub fn base(&self) -> &str {
-        self.new_base.as_ref().unwrap_or(&self.request.tree)
+        self.moved_base
+            .as_ref()
+            .or(self.new_base.as_ref())
+            .unwrap_or(&self.request.tree)
     }
 
     /// The report, if it is about the present tree.
@@ -162,8 +172,15 @@ impl SentWork {
         if let Some(last) = self.stories.last_mut() {
             shorten(&mut last.answer, ANSWER_BYTES_MAX[1]);
         }
+        // a piped log is not for the readers of a pull request
+        let mut request = match task {
+            crate::Task::Ask { text, .. } => text.split(crate::PIPED_INPUT).take(1).collect(),
+            _ => String::new(),
+        };
+        shorten(&mut request, REQUEST_BYTES_MAX);
         self.stories.push(TurnStory {
             asked: task.headline(),
+            request,
             ..TurnStory::default()
         });
     }
@@ -179,7 +196,9 @@ impl SentWork {
         if followed.starts_anew {
             self.new_base = branch.anchor.as_ref().map(|it| it.tree.clone());
             self.stories.retain(|it| !it.is_published);
-            self.report = None;
+            (self.report, self.moved_base) = (None, None);
+        } else if followed.moved_base.is_some() {
+            self.moved_base.clone_from(&followed.moved_base);
         }
         (self.branch, self.is_follow_due) = (branch.clone(), false);
         self.is_check_due = self.lacks_report();
@@ -207,10 +226,21 @@ impl SentWork {
             self.branch.anchor = Some(BranchAnchor {
                 commit: it.commit.clone(),
                 tree: self.tree.clone(),
+                base: it.base.as_ref().map(|it| it.commit.clone()),
+                merged_tree: None,
             });
             (self.branch.name, self.branch.number) = (it.branch.clone(), it.number);
             self.branch.conflicts.clear();
             self.commits.clear();
+        }
+    }
+
+    /// An end that has not been told yet has the new state, too.
+    fn pull_request_changed(&mut self, seq: Seq) {
+        if self.request.terms.tells_of_pull_request
+            && [None, self.pull_change].contains(&self.untold_end)
+        {
+            (self.untold_end, self.pull_change) = (Some(seq), Some(seq));
         }
     }
 
@@ -327,6 +357,7 @@ impl SentWork {
                     .untold_end
                     .take_if(|it| about.is_none_or(|told| told == *it));
             }
+            BackgroundEvent::PullRequestChanged { .. } => self.pull_request_changed(seq),
             BackgroundEvent::PackStored { .. }
             | BackgroundEvent::WorkerRequested { .. }
             | BackgroundEvent::SessionTaken { .. } => {}

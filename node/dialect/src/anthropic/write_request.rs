@@ -32,7 +32,7 @@ pub(super) fn write(request: &Request, quirks: Quirks) -> Result<Vec<u8>, Error>
     let limit = limit.unwrap_or(OUTPUT_TOKENS_DEFAULT);
     out.put("max_tokens", limit);
     put_tools(&request.tools, SELF, &mut out, |function, cache, out| {
-        put_tool(function, cache, quirks, out)
+        put_tool(function, cache, quirks, out);
     })?;
     put_messages(&with_one_prompt(&request.messages), &mut out)?;
     put_tool_choice(request, &mut out);

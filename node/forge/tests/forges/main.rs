@@ -1,6 +1,7 @@
 //! Tests against a real Gitea, and against mocks of GitHub and GitLab.
 #![allow(clippy::unwrap_used)]
 
+mod feedback;
 #[allow(unreachable_pub)]
 #[path = "../../../../tests/fixture/gitea.rs"]
 mod gitea;

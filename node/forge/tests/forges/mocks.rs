@@ -10,7 +10,7 @@ use std::time::Duration;
 
 const WEB_URL: &str = "https://git.test/pull/1";
 
-fn mock(
+pub(crate) fn mock(
     kind: ForgeKind,
     path: &str,
     responses: Vec<(u16, Value)>,
@@ -38,6 +38,9 @@ fn mock(
                 serde_json::from_slice(&body).unwrap_or_default(),
             ));
             if let Some((status, body)) = responses.next() {
+                let body = body
+                    .as_str()
+                    .map_or_else(|| body.to_string(), str::to_owned);
                 let _ = write!(
                     stream.get_mut(),
                     "HTTP/1.1 {status} X\r\nConnection: close\r\nRetry-After: 7\r\nLocation: /moved\r\nContent-Type: text/plain\r\n\r\n{body}"
@@ -101,7 +104,7 @@ async fn failures_are_classified_and_quoted_without_the_token() {
     clippy::print_stdout,
     reason = "to be compared with an API description"
 )]
-fn seen(requests: &Receiver<(String, Value)>) -> Vec<(String, Value)> {
+pub(crate) fn seen(requests: &Receiver<(String, Value)>) -> Vec<(String, Value)> {
     requests
         .try_iter()
         .inspect(|it| println!("{}", json!(it)))
@@ -214,47 +217,6 @@ async fn gitlab_ignores_forks_and_marks_a_draft_in_its_title() {
             .iter()
             .all(|it| requests[*it].1["title"] == "Draft: Fix it")
     );
-}
-
-#[tokio::test]
-async fn feedback_has_the_open_comments_of_members_and_the_failed_checks() {
-    let thread = |body: &str, who| json!({"isResolved": body == "resolved", "comments": {"nodes": [{"body": body, "authorAssociation": who}]}});
-    let threads = [
-        thread("open", "MEMBER"),
-        thread("resolved", "MEMBER"),
-        thread("strange", "NONE"),
-    ];
-    let github = vec![
-        json!({"data": {"repository": {"pullRequest": {"reviewThreads": {"nodes": threads}}}}}),
-        json!({"statuses": [{"state": "success"}]}),
-        json!({"check_runs": [{"name": "ci", "conclusion": "failure"}]}),
-    ];
-    let note = |body: &str, who| json!({"body": body, "resolved": body == "resolved", "author": {"id": who}});
-    let gitlab = vec![
-        json!([{"notes": [note("open", 1), note("resolved", 1), note("strange", 2)]}]),
-        json!([]),
-        json!({"access_level": 30}),
-        json!({"access_level": 10}),
-        json!([{"name": "ci", "status": "failed"}, {"status": "failed", "allow_failure": true}]),
-    ];
-    for (kind, answers) in [(ForgeKind::Github, github), (ForgeKind::Gitlab, gitlab)] {
-        let (repository, requests) = mock(
-            kind,
-            "acme/app",
-            answers.iter().map(|it| (200, it.clone())).collect(),
-        );
-        let all = repository.feedback(1, "abc").await.unwrap();
-        assert_eq!(
-            (
-                all.comments.len(),
-                all.of_strangers,
-                all.checks.len(),
-                seen(&requests).len()
-            ),
-            (1, 1, 1, answers.len())
-        );
-        assert!(all.comments[0]["text"] == "open" && all.checks[0]["failed_check"] == "ci");
-    }
 }
 
 #[tokio::test]

@@ -133,6 +133,11 @@ fn decide_allowed(state: &State, change: BackgroundChange, by: Option<&Participa
         Change::Claim {
             executor_id, job, ..
         } => claim(state, executor_id, job),
+        // a worker runs the project's code, and does not speak for the forge
+        Change::News {
+            news: aiex_contract::background::WorkerNews::PullSeen { .. },
+            ..
+        } if by.is_some() => Err(replaced()),
         Change::News { epoch, news } => {
             let work = sent(state)?;
             if epoch != state.background.epoch || by.is_some() && work.executor.is_none() {

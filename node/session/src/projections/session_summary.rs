@@ -60,6 +60,11 @@ impl SessionSummary {
         }
     }
 
+    /// What a task needs from its sender. Archiving it ends that.
+    pub fn next_action(&self) -> Option<aiex_contract::background::NextAction> {
+        self.task.as_ref().filter(|_| !self.archived)?.next_action()
+    }
+
     /// "idle", "running", "waiting" (a tool call has no outcome yet) or "archived".
     pub fn state(&self) -> &'static str {
         match (self.archived, self.running) {

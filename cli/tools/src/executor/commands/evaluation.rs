@@ -139,11 +139,8 @@ impl Executor {
             limit,
         };
         let limit = time.as_millis().to_string();
-        let fields = [
-            vec![wanted.code.clone(), wanted.case.clone(), limit],
-            wanted.tag_sources(),
-        ]
-        .concat();
+        let mut fields = vec![wanted.code.clone(), wanted.case.clone(), limit];
+        fields.extend(wanted.tag_sources());
         let code = request(fields, time + TIME_AROUND);
         let (mut slot, made_for) = (self.evaluation(), self.evaluation_inputs(project)?);
         let kept = slot.take().filter(|it| {

@@ -344,8 +344,8 @@ impl HostMachine for Executor {
         let answers = self.grants();
         // all ports include each that a rule names
         let is_all_ports = *grant == Grant::Service(Grant::ALL_PORTS);
-        let names_service = |rule: &aiex_contract::PathRule| {
-            rule.paths
+        let names_service = |rule: &aiex_contract::GrantRule| {
+            rule.grants
                 .iter()
                 .any(|pattern| pattern.starts_with("service") || pattern.starts_with('*'))
         };

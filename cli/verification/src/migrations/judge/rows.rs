@@ -99,7 +99,7 @@ impl MigrationJudge<'_> {
             match raised.code.as_deref() {
                 Some(PENDING_TRIGGER_EVENTS) => {
                     finding.advice =
-                        Some("change the rows in one migration, and alter the table in another")
+                        Some("change the rows in one migration, and alter the table in another");
                 }
                 Some(code) if code.starts_with("23") => {}
                 None if raised.sql.is_some() => {}

@@ -2,7 +2,9 @@
 
 use super::{Decided, check_id, check_name, cut, give_up, one, release, replaced, start, store};
 use crate::state::State;
-use aiex_contract::background::{BackgroundEvent as Step, SentWork, WorkerJob, WorkerNews};
+use aiex_contract::background::{
+    BackgroundEvent as Step, PullStanding, SentWork, WorkerJob, WorkerNews,
+};
 use aiex_contract::{Content, Event};
 
 pub(super) fn hear(state: &State, work: &SentWork, news: WorkerNews) -> Decided {
@@ -53,6 +55,17 @@ pub(super) fn hear(state: &State, work: &SentWork, news: WorkerNews) -> Decided 
         WorkerNews::Published { publication } if does(WorkerJob::Publish) => {
             one(Step::Published { publication })
         }
+        WorkerNews::PullSeen { seen, head_seq } if head_seq == state.head => {
+            let known = state
+                .background
+                .standing
+                .as_ref()
+                .map(|it| it.pull.as_deref());
+            PullStanding::of(&seen, work)
+                .filter(|it| known.is_some_and(|known| known != Some(it)))
+                .map(|pull| one(Step::PullRequestChanged { pull }))
+                .unwrap_or_default()
+        }
         WorkerNews::GaveUp { failure } => give_up(state, &failure),
         WorkerNews::Ended { reason } => release(state, &reason),
         WorkerNews::Notified { error, about } => one(Step::Notified { error, about }),
@@ -71,7 +84,9 @@ fn of_delivery(state: &State, work: &SentWork, news: WorkerNews) -> Decided {
             workspace_id,
             feedback,
         } if matches!(job, Some(WorkerJob::Fetch | WorkerJob::Publish)) => {
-            check_id("tree", &followed.tree)?;
+            for tree in followed.moved_base.iter().chain([&followed.tree]) {
+                check_id("tree", tree)?;
+            }
             check_name("workspace id", &workspace_id)?;
             let saved = (followed.tree != work.tree).then(|| Step::TreeSaved {
                 tree: followed.tree.clone(),

@@ -1,0 +1,49 @@
+//! Answers a follow-up on its pull request, once for each turn.
+
+use crate::forge_jobs::{OpenForge, StepError};
+use crate::pull_text;
+use crate::worker::WorkerRun;
+use aiex_contract::background::{Publication, WorkerNews};
+use aiex_forge::ForgeFailure;
+
+impl WorkerRun {
+    /// `pushed` is `None` if that was refused. Gives the reason if the forge did not take the answer.
+    pub(crate) async fn answer(
+        &self,
+        forge: &OpenForge,
+        pushed: Option<&Publication>,
+    ) -> Result<Option<String>, StepError> {
+        let story = self
+            .work
+            .stories
+            .last()
+            .filter(|it| !it.is_published && !it.asked.is_empty());
+        // the turn that opens a pull request answers in its description
+        let Some(number) = self.work.branch.number.filter(|_| story.is_some()) else {
+            return Ok(None);
+        };
+        let turn = format!(
+            "{} {} {}",
+            self.link.session_id, self.work.request.request_id, self.status.turns
+        );
+        // readers of the pull request cannot guess it, and so cannot keep an answer from being posted
+        let key = &blake3::hash(turn.as_bytes()).to_hex()[..16];
+        let posted = async {
+            if !forge.repository.has_answer(number, key).await? {
+                // a worker that was replaced meanwhile ends here
+                self.link.tell(WorkerNews::Alive).await?;
+                let text =
+                    pull_text::answer(&self.status, &self.link.session_id, &forge.access, pushed);
+                forge.repository.post_answer(number, key, &text).await?;
+            }
+            Ok(())
+        };
+        match posted.await {
+            Err(StepError::Forge(error)) if error.kind == ForgeFailure::Refused => {
+                let needs = forge.repository.permission_to_answer();
+                Ok(Some(format!("the token needs {needs} ({error})")))
+            }
+            posted => posted.map(|()| None),
+        }
+    }
+}
