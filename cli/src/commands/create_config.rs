@@ -3,6 +3,7 @@
 
 mod found_models;
 mod provider_access;
+mod sdk_variables;
 mod trial_call;
 
 use crate::approval::{CONFIG_QUESTION, confirm};
@@ -152,13 +153,15 @@ fn preview(found: &[FoundModel], file: &Path) -> String {
     let lines = found.iter().enumerate().map(|(number, it)| {
         let source = it.key_variable.unwrap_or("Ollama");
         let role = if number == 0 { " (default)" } else { "" };
-        let price = aiex_contract::KnownModel::named(&it.model).map(|it| {
-            format!(
-                "\n     {} in, {} out for a million tokens",
-                dollars(it.rates[0]),
-                dollars(it.rates[3])
-            )
-        });
+        let price = aiex_contract::KnownModel::named(&it.model)
+            .filter(|_| it.has_list_prices)
+            .map(|it| {
+                format!(
+                    "\n     {} in, {} out for a million tokens",
+                    dollars(it.rates[0]),
+                    dollars(it.rates[3])
+                )
+            });
         format!(
             "\n  {}. {source}: {} at {}{role}{}",
             number + 1,

@@ -1,9 +1,10 @@
 //! Models that this machine can use without more settings: by well-known variables, and at a running Ollama.
 
 use super::provider_access::ProviderAccess;
+use super::sdk_variables;
 use aiex_contract::{KNOWN_MODELS, ModelName};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Write as _};
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::time::Duration;
@@ -33,7 +34,8 @@ pub(super) struct FoundModel {
     provider: &'static str,
     dialect: &'static str,
     pub(super) key_variable: Option<&'static str>,
-    is_bearer: bool,
+    key_header: Option<&'static str>,
+    pub(super) has_list_prices: bool,
     pub(super) headers: Vec<(String, String)>,
     pub(super) base_url: String,
     pub(super) model: String,
@@ -42,15 +44,20 @@ pub(super) struct FoundModel {
 
 /// The one to be the default comes first. A `wanted` one is among them if a provider has it.
 pub(super) fn find(variables: &BTreeMap<String, String>, wanted: Option<&str>) -> Vec<FoundModel> {
-    let by_key = ProviderAccess::all(variables)
+    let by_key = sdk_variables::providers(variables)
         .into_iter()
         .flat_map(|access| {
-            let models = offered(access.name, &access.listed_models(variables), wanted);
+            let models = if access.is_cloud() {
+                offered_at_cloud(&access, wanted)
+            } else {
+                offered(access.name, &access.listed_models(variables), wanted)
+            };
             models.into_iter().map(move |model| FoundModel {
                 provider: access.name,
                 dialect: access.dialect,
                 key_variable: Some(access.key_variable),
-                is_bearer: access.is_bearer,
+                key_header: access.key_header,
+                has_list_prices: !access.is_cloud(),
                 headers: access.headers.clone(),
                 base_url: access.base_url.clone(),
                 model,
@@ -61,7 +68,19 @@ pub(super) fn find(variables: &BTreeMap<String, String>, wanted: Option<&str>) -
         .get("OLLAMA_HOST")
         .map(|host| host.trim())
         .filter(|host| !host.is_empty());
-    by_key.chain(ollama(host.unwrap_or("127.0.0.1"))).collect()
+    // a route has one name
+    let mut names = BTreeSet::new();
+    by_key
+        .chain(ollama(host.unwrap_or("127.0.0.1")))
+        .filter(|found| names.insert(found.model.clone()))
+        .collect()
+}
+
+/// A deployment may have any name.
+fn offered_at_cloud(access: &ProviderAccess, wanted: Option<&str>) -> Vec<String> {
+    let known = offered(access.maker, &[], None).into_iter();
+    let known = known.map(|model| format!("{}{model}", access.model_prefix));
+    known.chain(wanted.map(str::to_owned)).collect()
 }
 
 /// Those with a known price first, then the newest of each variant. Without a list, the table's.
@@ -82,7 +101,7 @@ fn offered(provider: &str, listed: &[String], wanted: Option<&str>) -> Vec<Strin
             .filter_map(|model| Some((ModelName::of(model)?, model.as_str()))),
     );
     current.sort_by_key(|(name, model)| (std::cmp::Reverse(name.version.clone()), model.len()));
-    let mut variants = std::collections::BTreeSet::new();
+    let mut variants = BTreeSet::new();
     for (name, model) in current {
         if variants.insert((name.provider, name.variant)) && !models.contains(&model) {
             models.push(model);
@@ -121,11 +140,12 @@ pub(super) fn tables(found: &[FoundModel]) -> String {
                 "\n[[llm.provider]]\nname = \"{provider}\"\ndialect = \"{dialect}\"\nbase_url = {}\n",
                 text(&it.base_url)
             );
+            tables.extend(it.key_variable.map(|it| format!("key = \"env:{it}\"\n")));
+            tables.extend(it.has_list_prices.then_some("list_prices = true\n"));
             tables.extend(
-                it.key_variable
-                    .map(|it| format!("key = \"env:{it}\"\nlist_prices = true\n")),
+                it.key_header
+                    .map(|name| format!("key_header = \"{name}\"\n")),
             );
-            tables.extend(it.is_bearer.then_some("key_header = \"authorization\"\n"));
             let headers = Vec::from_iter(
                 it.headers
                     .iter()
@@ -190,7 +210,8 @@ fn ollama(host: &str) -> Vec<FoundModel> {
                 provider: "ollama",
                 dialect: "ollama",
                 key_variable: None,
-                is_bearer: false,
+                key_header: None,
+                has_list_prices: false,
                 headers: Vec::new(),
                 base_url: format!("http://{host}"),
                 model: name.to_owned(),
