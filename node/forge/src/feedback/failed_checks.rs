@@ -61,9 +61,13 @@ pub(crate) fn state_of_checks(word: &Value) -> Option<PullChecks> {
         "failure" | "failed" | "error" | "timed_out" | "action_required" | "startup_failure" => {
             Some(PullChecks::Failed)
         }
-        "pending" | "expected" | "running" | "created" | "preparing" | "waiting_for_resource" => {
-            Some(PullChecks::Running)
-        }
+        "pending"
+        | "expected"
+        | "running"
+        | "created"
+        | "preparing"
+        | "scheduled"
+        | "waiting_for_resource" => Some(PullChecks::Running),
         "success" => Some(PullChecks::Passed),
         _ => None,
     }
@@ -86,11 +90,11 @@ impl FeedbackReader<'_> {
         }
         let is_of_actions = |it: &FailedCheck| it.url.contains("/actions/runs/");
         let jobs = match self.kind {
-            // a status of another CI has no log there
+            // GitLab's own jobs may come without a link; a status of another CI has no log there
             ForgeKind::Gitlab => Vec::from_iter(
                 failed
                     .iter()
-                    .filter(|it| it.0.url.contains("/-/jobs/"))
+                    .filter(|it| it.0.url.is_empty() || it.0.url.contains("/-/jobs/"))
                     .map(|(check, id)| (check.clone(), format!("/jobs/{id}/trace"))),
             ),
             ForgeKind::Gitea if !failed.iter().any(|it| is_of_actions(&it.0)) => Vec::new(),
@@ -138,7 +142,16 @@ impl FeedbackReader<'_> {
             "check",
             &format!("beyond the first {}", checks.len()),
         );
-        let failed = checks.iter().filter(|it| has_failed(it, of.state));
+        // GitLab lists each pipeline of the commit
+        let is_superseded = |check: &Value| {
+            self.kind == ForgeKind::Gitlab
+                && checks.iter().any(|other| {
+                    other[of.name] == check[of.name] && other["id"].as_u64() > check["id"].as_u64()
+                })
+        };
+        let failed = checks
+            .iter()
+            .filter(|it| has_failed(it, of.state) && !is_superseded(it));
         Ok(Vec::from_iter(failed.map(|it| {
             let check = FailedCheck {
                 name: string(&it[of.name]),
@@ -199,11 +212,13 @@ impl FeedbackReader<'_> {
         Ok(failed)
     }
 
-    /// A log's storage may be out of a worker's reach, which does not stop the turn.
+    /// A log may have expired, or its storage be out of a worker's reach, which does not stop the turn.
     async fn read_log(&mut self, job: &str, path: &str) -> Result<String, Error> {
         let what = format!("the log of the job {job:.100}");
         let log = match self.api.tail(path).await {
-            Err(error) if error.kind == crate::ForgeFailure::Unreachable => {
+            Err(error)
+                if error.kind == crate::ForgeFailure::Unreachable || error.is_not_found() =>
+            {
                 self.all.unread.push(format!("{what} ({error})"));
                 None
             }

@@ -71,13 +71,14 @@ async fn github_hears_who_may_write_and_gives_the_end_of_a_log() {
 #[tokio::test]
 async fn gitlab_hears_developers_and_gives_a_trace() {
     let note = |body: &str, who| json!({"body": body, "resolved": body == "resolved", "author": {"id": who}});
-    let job = json!({"id": 9, "name": "ci", "status": "failed", "target_url": "https://git.test/acme/app/-/jobs/9"});
+    let job = json!({"id": 9, "name": "ci", "status": "failed", "target_url": null});
+    let retried = |id, status| json!({"id": id, "name": "lint", "status": status});
     let all = read(ForgeKind::Gitlab, vec![
         (200, json!([{"notes": [note("open", 1), note("resolved", 1), note("of a reporter", 2)]}])),
         (200, json!([])),
         (200, json!({"access_level": 30})),
         (200, json!({"access_level": 20})),
-        (200, json!([job, {"status": "failed", "allow_failure": true}])),
+        (200, json!([job, retried(7, "failed"), retried(8, "success"), {"status": "failed", "allow_failure": true}])),
         (200, json!("1 test, 1 failure")),
     ]).await;
     assert_eq!(
