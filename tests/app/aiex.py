@@ -42,8 +42,12 @@ class Aiex:
         return run([self.program, *arguments], self.root, self.environment)
 
     def verify_like(self, judge: Ran) -> dict[str, Step]:
-        """Verifies the uncommitted changes, and returns the steps by name if the exit code agrees with Mix's."""
+        """Expects an exit code that agrees with Mix's."""
+        return self.verify_to(PASSED if judge.code == 0 else FAILED, f"Aiex disagrees with Mix.\n\n{judge}\n\n")
+
+    def verify_to(self, code: int, reason: str = "") -> dict[str, Step]:
+        """Verifies the uncommitted changes, and returns the steps by name."""
         ran = self.run("verify", "changes", "--json")
-        assert ran.code == (PASSED if judge.code == 0 else FAILED), f"Aiex disagrees with Mix.\n\n{judge}\n\n{ran}"
+        assert ran.code == code, f"{reason}{ran}"
         return {step["name"]: Step(step["status"], step["detail"], step.get("tests", {}).get("newly_failing", []))
                 for step in json.loads(ran.stdout)["verdict"]["steps"]}

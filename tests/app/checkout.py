@@ -17,7 +17,10 @@ class Checkout:
         self.environment = inherited | {"MIX_ENV": "test", "NO_COLOR": "1"}
         copy_project(original, root)
         self.git("init")
-        self.write(root / ".git/info/exclude", "/_build\n/deps\n")
+        self.write(root / ".git/info/exclude", "/_build\n/deps\n/.env\n")
+        # Most developers have one, and every sandbox must work beside it.
+        (root / ".env").unlink(missing_ok=True)
+        self.write(root / ".env", "SECRET_KEY=made-up\n")
         self.commit()
 
     def run(self, *command: str) -> Ran:

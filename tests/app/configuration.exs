@@ -27,7 +27,9 @@ for {app, folder} <- Mix.Project.apps_paths() || [{Mix.Project.config()[:app], "
     migrated? = module in Application.get_env(app, :ecto_repos, [])
     migrations = if migrated?, do: Path.expand(Path.join([folder, priv, "migrations"]))
     adapter = inspect(module.__adapter__())
-    fact.(["repo", app, inspect(module), adapter, address, url_database, migrations, folder])
+    lock = Keyword.get(config, :migration_lock, :table_lock)
+    repo = [app, inspect(module), adapter, address, url_database, migrations, folder, lock]
+    fact.(["repo" | repo])
   end
 
   if function_exported?(module, :__routes__, 0) do

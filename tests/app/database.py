@@ -22,7 +22,7 @@ config :{app}, {module},
 """
 MIGRATION = """defmodule {repo}.Migrations.Aiex{version} do
   use Ecto.Migration
-
+{attributes}
   def change do
 {body}
   end
@@ -47,9 +47,10 @@ def prepare(checkout: Checkout, configuration: Configuration, port: int) -> Repo
     return migrated[0]
 
 
-def add_migration(checkout: Checkout, repo: Repo, version: int, body: str) -> Path:
+def add_migration(checkout: Checkout, repo: Repo, version: int, body: str, attributes: str = "") -> Path:
     path = Path(repo.migrations, f"{version}_aiex_{version}.exs")
-    checkout.write(path, MIGRATION.format(repo=repo.module, version=version, body=indent(body, "    ")))
+    text = MIGRATION.format(repo=repo.module, version=version, attributes=attributes, body=indent(body, "    "))
+    checkout.write(path, text)
     return path
 
 

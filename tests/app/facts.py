@@ -26,6 +26,7 @@ class Repo:
     url_database: str  # empty unless the repo is configured by a URL
     migrations: str  # empty unless the repo is in :ecto_repos
     project: str  # "." unless in an umbrella
+    migration_lock: str
 
 
 @dataclass(frozen=True)

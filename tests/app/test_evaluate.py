@@ -55,6 +55,12 @@ class Evaluate(ApplicationCase):
         self.assertIn(f'1× SELECT count(*) FROM "{TABLE}"', answer)
         self.assertIn("{:rows, 0}", self.evaluate(count, repo.project))
 
+    def test_tags_reach_the_case_template(self) -> None:
+        answer = self.client.call("evaluate", code="{context[:signed_in], context[:role]}",
+                                  tags=["signed_in", "role: :owner"], project=self.app.repo.project)
+
+        self.assertIn("{true, :owner}", answer)
+
     def test_a_page_is_shown_as_text(self) -> None:
         project = self.web_project()
         if "phoenix_html" not in self.app.configuration.dependencies:

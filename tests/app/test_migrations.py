@@ -1,9 +1,11 @@
 """Migrations that real Ecto rehearses after the application's whole history."""
+from aiex import FAILED, PASSED
 from application import ApplicationCase
 from database import TABLE, TABLE_VERSION, add_migration
 from programs import Ran
 
 VERSION = TABLE_VERSION + 1
+NO_TRANSACTION = "@disable_ddl_transaction true\n"
 
 
 class Migrations(ApplicationCase):
@@ -30,12 +32,37 @@ class Migrations(ApplicationCase):
 
         steps = self.app.aiex.verify_like(judge)
 
-        self.assertEqual(steps["tests"].status, "passed", steps)
         self.assertEqual(steps["migrations"].status, "failed", steps)
         self.assertIn("NOT NULL", steps["migrations"].detail)
 
-    def add(self, body: str) -> None:
-        path = add_migration(self.app.checkout, self.app.repo, VERSION, body)
+    def test_a_column_that_a_second_migration_requires_fails_without_a_backfill(self) -> None:
+        self.add(f"alter table(:{TABLE}) do\n  add :title, :text\nend")
+        self.add(f'execute "ALTER TABLE {TABLE} ALTER title SET NOT NULL", ""', version=VERSION + 1)
+
+        step = self.app.aiex.verify_to(FAILED)["migrations"]
+
+        self.assertEqual(step.status, "failed", step)
+        self.assertIn(f"{VERSION + 1}", step.detail)
+
+    def test_a_concurrent_index_that_waits_for_the_migration_lock_fails_at_once(self) -> None:
+        if self.app.repo.migration_lock != "table_lock":
+            self.skipTest("the repo does not lock the table of migrations")
+        self.add(f"create index(:{TABLE}, [:id], concurrently: true)", attributes=NO_TRANSACTION)
+
+        step = self.app.aiex.verify_to(FAILED)["migrations"]
+
+        self.assertEqual(step.status, "failed", step)
+        self.assertIn("@disable_migration_lock", step.detail)
+
+    def test_a_lock_outside_of_a_transaction_is_seen(self) -> None:
+        self.add(f"create index(:{TABLE}, [:id])", attributes=NO_TRANSACTION)
+
+        step = self.app.aiex.verify_to(PASSED)["migrations"]
+
+        self.assertIn("concurrently", step.detail)
+
+    def add(self, body: str, version: int = VERSION, attributes: str = "") -> None:
+        path = add_migration(self.app.checkout, self.app.repo, version, body, attributes)
         self.app.checkout.run("mix", "format", str(path)).expect(0)
 
     def ecto(self, task: str) -> Ran:

@@ -1,5 +1,23 @@
-"""A rename of one of the application's own functions, and its undo."""
+"""Renames of the application's own functions, and of code that no test runs."""
 from application import ApplicationCase
+
+UNTESTED = {
+    "web.ex": """defmodule AiexApp.Web do
+  defmacro __using__(_options), do: quote(do: alias(AiexApp.Policies))
+end
+""",
+    "policies/admin.ex": """defmodule AiexApp.Policies.Admin do
+  def show(user), do: user == :admin
+end
+""",
+    "page.ex": """defmodule AiexApp.Page do
+  use AiexApp.Web
+
+  def show(user), do: Policies.Admin.show(user)
+  def allows?(action, user), do: apply(Policies.Admin, action, [user])
+end
+""",
+}
 
 
 class Refactorings(ApplicationCase):
@@ -22,3 +40,23 @@ class Refactorings(ApplicationCase):
         self.app.aiex.run("undo", "--yes").expect(0)
 
         self.assertEqual(checkout.digests(), before)
+
+    def test_a_module_is_renamed_below_a_namespace_that_use_aliases(self) -> None:
+        self.add_untested_code()
+
+        self.app.aiex.run("refactor", "code", "rename-module", "AiexApp.Policies.Admin", "AiexApp.Policies.Owner", "--yes").expect(0)
+
+        self.app.checkout.run("mix", "run", "--no-start", "-e", "true = AiexApp.Page.show(:admin)").expect(0)
+
+    def test_a_call_by_a_computed_name_is_named_for_a_manual_check(self) -> None:
+        self.add_untested_code()
+
+        said = self.app.aiex.run("refactor", "code", "rename-function", "AiexApp.Policies.Admin.show/1", "view", "--yes").expect(0)
+
+        self.assertIn("page.ex:5", said)
+        self.assertNotIn("Done", said)
+
+    def add_untested_code(self) -> None:
+        checkout = self.app.checkout
+        for name, text in UNTESTED.items():
+            checkout.write(checkout.root / self.app.repo.project / "lib/aiex_app" / name, text)

@@ -1,9 +1,15 @@
 """Verdicts on edits of a function that the application's own tests run."""
+from aiex import PASSED
 from application import ApplicationCase
 from facts import Function
 
 FAULT = "planted by test-app"
 FUNCTIONS_TRIED_MAX = 3
+VIEW = """defmodule AiexApp.View do
+  require EEx
+  EEx.function_from_file(:def, :page, Path.join(__DIR__, "page.html.eex"), [:assigns])
+end
+"""
 
 
 class Verdicts(ApplicationCase):
@@ -31,6 +37,16 @@ class Verdicts(ApplicationCase):
 
         self.assertEqual(steps["tests"].status, "failed", steps)
         self.assertTrue(steps["tests"].newly_failing, steps)
+
+    def test_a_template_that_no_test_renders_is_named(self) -> None:
+        checkout = self.app.checkout
+        folder = checkout.root / self.app.repo.project / "lib/aiex_app"
+        checkout.write(folder / "view.ex", VIEW)
+        checkout.write(folder / "page.html.eex", "<%= @missing.title %>\n")
+
+        step = self.app.aiex.verify_to(PASSED)["tests"]
+
+        self.assertIn("page.html.eex", step.detail)
 
     def raise_if(self, function: Function, condition: str) -> None:
         """The compiler cannot decide a condition on the clock, so only a test can tell the two edits apart."""
