@@ -151,6 +151,8 @@ const DOORS: &[(&str, &[&str])] = &[
     (
         "reqwest",
         &[
+            // asks for a provider's models before there is a node
+            "aiex",
             "aiex-tools",
             "aiex-launcher",
             "aiex-llm",

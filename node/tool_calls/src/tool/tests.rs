@@ -14,7 +14,7 @@ fn the_announced_tools_stay_byte_for_byte() {
     assert_eq!(
         [hash(specs()), hash(few_specs())],
         [
-            "ab56e49cc988f745991d7ddfb6dc5d3d1909f2df4cba093c9d3d83214795799e",
+            "b1a0c2b467784d3f294ef7f638021abdfb60cda27fbff49be4363f8c4a91b23a",
             "293d47f149bda8e0575d33b3610a7b9022ea3731b25611ce726863d3284629ed"
         ]
     );

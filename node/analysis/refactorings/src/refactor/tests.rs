@@ -150,7 +150,12 @@ fn renames_everything_that_names_the_function() {
         .collect();
     assert_eq!(
         warned,
-        [("lib/cart.ex", 29), ("lib/use.ex", 7), ("lib/use.ex", 8)],
+        [
+            ("lib/cart.ex", 29),
+            ("lib/use.ex", 7),
+            ("lib/use.ex", 8),
+            ("test/cart_test.exs", 5)
+        ],
         "{:?}",
         plan.warnings
     );

@@ -74,7 +74,7 @@ impl Vocabulary {
     fn read_code(&mut self, code: &str, is_shown: bool) {
         let Some(tree) = parse_tree(code) else { return };
         walk(tree.root_node(), |node| {
-            if is_left_out(node, code) {
+            if is_left_out(node, code) || is_capture_argument(node, code) {
                 return false;
             }
             if is_shown && operator(node, code) == "=" {
@@ -150,6 +150,13 @@ fn is_left_out(node: Node<'_>, code: &str) -> bool {
     }
     let attribute = operand(node).and_then(|it| Some(slice(target(it)?, code)));
     attribute.is_some_and(|name| LEFT_OUT.contains(&name))
+}
+
+/// The number of `&1` is no value.
+fn is_capture_argument(node: Node<'_>, code: &str) -> bool {
+    node.kind() == "unary_operator"
+        && operator(node, code) == "&"
+        && operand(node).is_some_and(|it| it.kind() == "integer")
 }
 
 /// Indented and fenced code of a documentation; of a session with `iex>`, what was typed.

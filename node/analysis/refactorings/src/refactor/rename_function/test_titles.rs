@@ -46,9 +46,7 @@ impl Titles<'_> {
                 call_name(node, text),
                 Some("describe" | "test" | "property")
             ) && let Some(title) = argument_nodes(node).first()
-                && slice(*title, text)
-                    .split(|letter: char| !letter.is_alphanumeric() && !"_?!".contains(letter))
-                    .any(|word| word == self.subject.name)
+                && self.may_name_subject(slice(*title, text))
                 && !renamed
                     .iter()
                     .any(|(start, _)| title.byte_range().contains(start))
@@ -58,6 +56,19 @@ impl Titles<'_> {
             true
         });
         lines
+    }
+
+    /// By its name as a word, unless another arity follows.
+    fn may_name_subject(&self, title: &str) -> bool {
+        let mut words =
+            title.split(|letter: char| !letter.is_alphanumeric() && !"_?!/".contains(letter));
+        words.any(|word| match word.split_once('/') {
+            Some((name, arity)) if arity.starts_with(|it: char| it.is_ascii_digit()) => {
+                let arity = arity.parse::<u8>().ok();
+                name == self.subject.name && arity.is_none_or(|it| self.subject.accepts(it.into()))
+            }
+            _ => word.split('/').any(|name| name == self.subject.name),
+        })
     }
 
     fn name_in(&self, describe: Node<'_>, text: &str) -> Option<(usize, usize)> {
