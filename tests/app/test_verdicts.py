@@ -42,6 +42,7 @@ class Verdicts(ApplicationCase):
         checkout = self.app.checkout
         folder = checkout.root / self.app.repo.project / "lib/aiex_app"
         checkout.write(folder / "view.ex", VIEW)
+        checkout.run("mix", "format", str(folder / "view.ex")).expect(0)
         checkout.write(folder / "page.html.eex", "<%= @missing.title %>\n")
 
         step = self.app.aiex.verify_to(PASSED)["tests"]

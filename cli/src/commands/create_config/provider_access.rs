@@ -61,14 +61,7 @@ impl ProviderAccess {
     fn ask_for_list(&self, key: &str) -> Option<Value> {
         let bearer = ("authorization", format!("Bearer {key}"));
         let (path, (key_header, key)) = match self.name {
-            "anthropic" => (
-                "v1/models?limit=1000",
-                if self.key_header.is_some() {
-                    bearer
-                } else {
-                    ("x-api-key", key.to_owned())
-                },
-            ),
+            "anthropic" => ("v1/models?limit=1000", bearer),
             "gemini" => (
                 "v1beta/models?pageSize=1000",
                 ("x-goog-api-key", key.to_owned()),

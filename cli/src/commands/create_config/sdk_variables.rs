@@ -23,7 +23,7 @@ const SDKS: [SdkVariables; 8] = [
         name: "anthropic",
         maker: "anthropic",
         keys: &[
-            ("ANTHROPIC_API_KEY", None),
+            ("ANTHROPIC_API_KEY", BEARER),
             ("ANTHROPIC_AUTH_TOKEN", BEARER),
         ],
         url: |set| {
@@ -95,7 +95,7 @@ const SDKS: [SdkVariables; 8] = [
     SdkVariables {
         name: "claude-aws",
         maker: "anthropic",
-        keys: &[("ANTHROPIC_AWS_API_KEY", None)],
+        keys: &[("ANTHROPIC_AWS_API_KEY", BEARER)],
         url: |set| set.aws_url("ANTHROPIC_AWS_BASE_URL", "aws-external-anthropic", ""),
         headers: &[("ANTHROPIC_AWS_WORKSPACE_ID", "anthropic-workspace-id")],
         model_prefix: "",
@@ -227,7 +227,7 @@ mod tests {
             ),
             (
                 "ANTHROPIC_AWS_API_KEY=k AWS_REGION=eu-west-1",
-                "https://aws-external-anthropic.eu-west-1.api.aws -",
+                "https://aws-external-anthropic.eu-west-1.api.aws authorization",
             ),
             (
                 "AZURE_OPENAI_API_KEY=k AZURE_OPENAI_ENDPOINT=https://shop.example/",

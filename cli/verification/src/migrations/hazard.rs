@@ -67,7 +67,7 @@ impl Hazard {
                 "add the new value, deploy a release that knows both, change the rows, and remove the old value last"
             }
             Self::EmptyTable => {
-                "give the column a constant default; or add it without the constraint, fill it, and add that in a later migration"
+                "add the column with a constant default; or add it without the constraint, fill it, and add that in a later migration"
             }
             Self::Rewrite => {
                 "add a column without a default, set the default in a second statement, fill it in batches, then switch the code to it"

@@ -4,6 +4,7 @@ use super::observation::{RaisedOnRows, RowKind};
 
 const INTEGRITY_CLASS: &str = "23";
 const FOREIGN_KEY_VIOLATION: &str = "23503";
+pub(super) const UNIQUE_VIOLATION: &str = "23505";
 /// Cardinality, data, and a function's own `RAISE`.
 const VALUE_CLASSES: [&str; 3] = ["21", "22", "P0"];
 pub(super) const PENDING_TRIGGER_EVENTS: &str = "55006";

@@ -3,7 +3,7 @@
 use super::{
     super::{
         observation::RaisedOnRows,
-        raised::{PENDING_TRIGGER_EVENTS, TableHistory, has_word, is_certain},
+        raised::{PENDING_TRIGGER_EVENTS, TableHistory, UNIQUE_VIOLATION, has_word, is_certain},
     },
     CatalogRelation, DEFINITIONS, Deploy, Hazard, Level, MigrationJudge, first_word,
 };
@@ -100,6 +100,10 @@ impl MigrationJudge<'_> {
                 Some(PENDING_TRIGGER_EVENTS) => {
                     finding.advice =
                         Some("change the rows in one migration, and alter the table in another");
+                }
+                Some(UNIQUE_VIOLATION) => {
+                    finding.advice =
+                        Some("give each row a value of its own before the index is created");
                 }
                 Some(code) if code.starts_with("23") => {}
                 None if raised.sql.is_some() => {}
