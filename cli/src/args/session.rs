@@ -117,7 +117,7 @@ pub(crate) enum CompactWhat {
     /// Replace the conversation so far with a summary in later prompts
     ///
     /// The session keeps every message, and 'aiex show session' shows them. A conversation is also compacted automatically
-    /// when it fills 40% of the model's context window.
+    /// when it fills 80% of the model's context window.
     Session(CompactSession),
 }
 
