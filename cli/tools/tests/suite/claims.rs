@@ -342,3 +342,28 @@ fn a_script_that_calls_the_old_name_is_named() {
     let told = "check manually:\n  rel/overlays/bin/mail:2: it names Demo.Mail.title";
     assert!(outcome.output.contains(told), "{}", outcome.output);
 }
+
+#[test]
+fn code_that_holds_an_old_module_name_fails_unless_that_is_a_replaced_default_view() {
+    let phoenix = "defmodule Phoenix.Controller do\n  def put_new_view(conn, _view), do: conn\n  def put_view(conn, _view), do: conn\nend\n";
+    let controller = |plugs: &str| {
+        format!(
+            "defmodule Demo.Controller do\n  import Phoenix.Controller\n  def call(conn), do: conn |> {plugs}\nend\n"
+        )
+    };
+    let project = Project::new();
+    project.put("lib/phoenix.ex", phoenix);
+    project.put("lib/view.ex", "defmodule Demo.View do\nend\n");
+    let claim = ["-defmodule Demo.View", "+defmodule Demo.Page"];
+
+    project.put("lib/controller.ex", &controller("put_new_view(Demo.View)"));
+    let said = rename(&project, "lib/view.ex", "View", "Page", &claim).output;
+    let held = "lib/controller.ex:3: Demo.Controller.call/1 still names Demo.View";
+    assert!(said.contains(held), "{said}");
+    assert!(project.text("lib/view.ex").contains("Demo.View"));
+
+    let replaced = controller("put_new_view(Demo.View) |> put_view(Demo.Page)");
+    project.put("lib/controller.ex", &replaced);
+    let outcome = rename(&project, "lib/view.ex", "View", "Page", &claim);
+    assert_eq!(outcome.status, ToolStatus::Ok, "{}", outcome.output);
+}

@@ -18,7 +18,7 @@ defmodule Aiex.OldNames do
     case :beam_lib.chunks(beam, [:debug_info]) do
       {:ok, {module, [debug_info: {_, :elixir_erl, {:elixir_v1, info, _specs}}]}} ->
         for {{name, arity}, _kind, meta, clauses} <- info.definitions,
-            {old, line} <- Enum.uniq(find(clauses, gone, meta[:line] || 1)) do
+            {old, line} <- Enum.uniq(find(in_effect(clauses), gone, meta[:line] || 1)) do
           {file, _} = meta[:file] || {info.file, 0}
           reason("#{inspect(module)}.#{name}/#{arity}", old, file, line)
         end
@@ -31,6 +31,21 @@ defmodule Aiex.OldNames do
             do: reason(inspect(module), old, chunks[:compile_info][:source], 1)
     end
   end
+
+  # Phoenix derives a default view from a controller's name, also where `plug :put_view` replaces it.
+  defp in_effect(clauses) do
+    if find(clauses, [:put_view], 1) == [] do
+      clauses
+    else
+      for {meta, arguments, guards, body} <- clauses,
+          do: {meta, arguments, guards, Macro.prewalk(body, &without_default_view/1)}
+    end
+  end
+
+  defp without_default_view({{:., _, [Phoenix.Controller, :put_new_view]}, _, [conn, _view]}),
+    do: [conn]
+
+  defp without_default_view(code), do: code
 
   defp reason(holder, old, file, line) do
     message = "#{holder} still names #{inspect(old)}, which is gone"
