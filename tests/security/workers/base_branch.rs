@@ -133,6 +133,7 @@ fn the_result_is_about_the_merge_and_says_when_main_is_red() -> Result<()> {
         Step::text("Done."),
         write("calls", "new"),
         Step::text("Done."),
+        Step::text("The check fails on main, too."),
     ];
     let forge = WithForge::of(1, Script::of_steps(steps))?;
     let (company, person) = (&forge.company, &forge.company.admin);

@@ -27,31 +27,37 @@ pub(super) fn users(
     let rendering = rendering(graph, sources, subject)?;
     let chunk = chunk_of(graph, subject).filter(|_| rendering.is_empty());
     match chunk {
-        Some(chunk) => Ok(caller(graph, sources, chunk)?.into_iter().collect()),
+        Some(chunk) => callers(graph, sources, chunk),
         None => Ok(rendering),
     }
 }
 
-/// The first place that gives away the module of a function which nothing is seen to call.
-fn caller(
+/// The places that give away the module of a public function which no other module is seen to call.
+fn callers(
     graph: &CodeGraph,
     sources: &dyn SourceText,
     chunk: &Chunk,
-) -> Result<Option<Warning>, Error> {
+) -> Result<Vec<Warning>, Error> {
     let is_public = matches!(chunk.kind, ChunkKind::Function { function } if function.is_public());
-    if !is_public || is_called(graph, chunk) {
-        return Ok(None);
+    let is_code = |path: &str| !path.ends_with("_test.exs");
+    let known = graph.callers_of_chunk(&chunk.id);
+    let is_called_from_outside = known.iter().any(|edge| {
+        is_code(edge.path)
+            && (edge.call.from_module != chunk.module || edge.call.form.is_declared())
+    });
+    let mut warnings = Vec::new();
+    if !is_public || is_called_from_outside {
+        return Ok(warnings);
     }
 
-    let is_code = |path: &str| !path.ends_with("_test.exs");
     for file in graph
         .files()
         .filter(|it| !it.is_template() && is_code(&it.path))
     {
         let text = text_of(sources, &file.path)?;
-        if let Some(line) = value_line(graph, file, &text, &chunk.module) {
-            return Ok(Some(Warning {
-                weight: Weight::Chance,
+        warnings.extend(
+            value_line(graph, file, &text, &chunk.module).map(|line| Warning {
+                weight: Weight::Code,
                 path: file.path.clone(),
                 line,
                 message: format!(
@@ -59,10 +65,10 @@ fn caller(
                     chunk.module,
                     FunctionGroup::of(chunk).reference()
                 ),
-            }));
-        }
+            }),
+        );
     }
-    Ok(None)
+    Ok(warnings)
 }
 
 /// The first line of a file that has a module as a value.

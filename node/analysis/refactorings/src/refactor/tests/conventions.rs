@@ -345,7 +345,7 @@ fn helpers_of_routes_follow_the_action() {
 
 #[test]
 fn whoever_gets_a_module_may_call_its_functions() {
-    let hook = "defmodule W.Hook do\n  def on_mount(_, _, _, s), do: s\n  def own(s), do: s\n  def f(s), do: own(s)\nend\n";
+    let hook = "defmodule W.Hook do\n  def on_mount(_, _, _, s), do: s\n  def own(s), do: on_mount(1, 2, 3, s)\nend\ndefmodule W.Page do\n  def f(s), do: W.Hook.own(s)\nend\n";
     let told = |text: &str, function: &str| {
         let files = sources(&[("lib/hook.ex", hook), ("lib/w.ex", text)]);
         let (_, plan) = renamed(&files, function, "new").expect("renamed");
