@@ -75,6 +75,15 @@ pub(super) fn run(invocation: &Invocation, args: &ReviewChanges) -> Result<Exit,
             text::whole(&report, theme)
         }
     })?;
+    // for the job's log, not for the pull request
+    if args.markdown
+        && let Some(obstacle) = report.verdict.as_ref().and_then(|it| it.obstacle())
+    {
+        output.note(&format!(
+            "hint: {}",
+            crate::output::printable(&obstacle.remedy)
+        ));
+    }
     Ok(report.exit())
 }
 

@@ -27,7 +27,7 @@ echo "$objects" >"$scratch/remote/objects/info/alternates"
 git for-each-ref --format='%(if)%(symref)%(then)%(else)create refs/heads/%(refname:lstrip=3) %(objectname)%(end)' "refs/remotes/$remote/" |
   sed '/^$/d' | stand_in update-ref --stdin
 address=$(git config "remote.$remote.pushurl" || git config "remote.$remote.url")
-GIT_ALLOW_PROTOCOL=file git -c "url.$scratch/remote.insteadOf=$address" -c "url.$scratch/remote.pushInsteadOf=$address" \
+GIT_ALLOW_PROTOCOL='file' git -c "url.$scratch/remote.insteadOf=$address" -c "url.$scratch/remote.pushInsteadOf=$address" \
   push --dry-run --porcelain --no-verify "$@" >"$scratch/result" || true
 grep -q '^To ' "$scratch/result"
 
