@@ -86,6 +86,8 @@ defmodule Aiex.MigrationObserver do
   end
 
   def migrate(repo, version, module, options, rolls_back?) do
+    # left by an attempt that raised in this process
+    Process.delete(__MODULE__)
     in_transaction? = !module.__migration__()[:disable_ddl_transaction]
     before = rolls_back? && in_transaction? && query(repo, @schema)
     :ets.insert(__MODULE__, module: module, direction: :up, statements: 0, is_trial: false)
