@@ -19,8 +19,8 @@ class Checkout:
         self.git("init")
         self.write(root / ".git/info/exclude", "/_build\n/deps\n/.env\n")
         # Most developers have one, and every sandbox must work beside it.
-        (root / ".env").unlink(missing_ok=True)
-        self.write(root / ".env", "SECRET_KEY=made-up\n")
+        if not (root / ".env").exists():
+            self.write(root / ".env", "SECRET_KEY=made-up\n")
         self.commit()
 
     def run(self, *command: str) -> Ran:
