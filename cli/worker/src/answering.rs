@@ -13,28 +13,16 @@ impl WorkerRun {
         forge: &OpenForge,
         pushed: Option<&Publication>,
     ) -> Result<Option<String>, StepError> {
-        let story = self
-            .work
-            .stories
-            .last()
-            .filter(|it| !it.is_published && !it.asked.is_empty());
-        // the turn that opens a pull request answers in its description
-        let Some(number) = self.work.branch.number.filter(|_| story.is_some()) else {
+        let Some((number, key)) = self.status.owed_answer(&self.link.session_id) else {
             return Ok(None);
         };
-        let turn = format!(
-            "{} {} {}",
-            self.link.session_id, self.work.request.request_id, self.status.turns
-        );
-        // readers of the pull request cannot guess it, and so cannot keep an answer from being posted
-        let key = &blake3::hash(turn.as_bytes()).to_hex()[..16];
         let posted = async {
-            if !forge.repository.has_answer(number, key).await? {
+            if !forge.repository.has_answer(number, &key).await? {
                 // a worker that was replaced meanwhile ends here
                 self.link.tell(WorkerNews::Alive).await?;
                 let text =
                     pull_text::answer(&self.status, &self.link.session_id, &forge.access, pushed);
-                forge.repository.post_answer(number, key, &text).await?;
+                forge.repository.post_answer(number, &key, &text).await?;
             }
             Ok(())
         };

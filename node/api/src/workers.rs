@@ -4,6 +4,7 @@ mod pull_requests;
 mod requests;
 mod rows;
 pub(crate) mod seeds;
+mod stop_notice;
 pub(crate) mod supervisor;
 pub(crate) mod tunnel;
 

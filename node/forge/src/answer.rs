@@ -10,6 +10,25 @@ pub(crate) const OWN_COMMENT: &str = "<!-- aiex: ";
 impl ForgeRepository {
     /// Whether the answer with this key has been posted.
     pub async fn has_answer(&self, number: u64, key: &str) -> Result<bool, Error> {
+        self.has_any_answer(number, &[key]).await
+    }
+
+    /// Says once that the turn with this key has stopped early, unless it was answered. Its answer may still follow.
+    pub async fn post_stop_notice(
+        &self,
+        number: u64,
+        key: &str,
+        markdown: &str,
+    ) -> Result<(), Error> {
+        // readers must not learn the whole key before the answer has used it
+        let notice_key = format!("{key:.8} stopped");
+        if self.has_any_answer(number, &[key, &notice_key]).await? {
+            return Ok(());
+        }
+        self.post_answer(number, &notice_key, markdown).await
+    }
+
+    async fn has_any_answer(&self, number: u64, keys: &[&str]) -> Result<bool, Error> {
         let (api, path) = (ForgeApi::new(self)?, self.comments_path(number));
         let comments = match self.kind {
             // it gives all at once, whatever page is asked for
@@ -19,7 +38,7 @@ impl ForgeRepository {
             }
         };
         let mut texts = comments.iter().filter_map(|it| it["body"].as_str());
-        Ok(texts.any(|it| it.starts_with(&mark(key))))
+        Ok(texts.any(|text| keys.iter().any(|key| text.starts_with(&mark(key)))))
     }
 
     pub async fn post_answer(&self, number: u64, key: &str, markdown: &str) -> Result<(), Error> {

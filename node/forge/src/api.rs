@@ -151,12 +151,12 @@ impl<'a> ForgeApi<'a> {
     /// GitHub only. Gives `data`.
     pub(crate) async fn graphql(&self, query: &str, variables: Value) -> Result<Value, Error> {
         match self.graphql_in_part(query, variables).await? {
-            (data, None) => Ok(data),
+            (mut answer, None) => Ok(answer.get_mut("data").map_or(Value::Null, Value::take)),
             (_, Some(error)) => Err(error),
         }
     }
 
-    /// Also gives the first error, if a part of `data` is missing.
+    /// Gives `data` and `errors` in one, and the first error if a part of `data` is missing.
     pub(crate) async fn graphql_in_part(
         &self,
         query: &str,
@@ -170,13 +170,13 @@ impl<'a> ForgeApi<'a> {
             )
             .await?;
         let Some(cause) = answer["errors"][0]["message"].as_str() else {
-            return Ok((answer["data"].clone(), None));
+            return Ok((answer, None));
         };
         let message = format!("{url} refused: {}", self.repository.quote(cause));
         if cause.contains("rate limit") {
             return Err(Error::rate_limited(message, None));
         }
-        Ok((answer["data"].clone(), Some(Error::refused(message))))
+        Ok((answer, Some(Error::refused(message))))
     }
 
     pub(crate) fn unexpected(&self, problem: &str) -> Error {

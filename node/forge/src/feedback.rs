@@ -67,7 +67,9 @@ fn as_time<S: serde::Serializer>(at: &Option<i64>, to: S) -> Result<S::Ok, S::Er
 /// What a token must be allowed, for one kind of request.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Permission {
+    Contents,
     Comments,
+    Reviews,
     Access,
     Statuses,
     CheckRuns,
@@ -78,7 +80,8 @@ pub(crate) enum Permission {
 impl Permission {
     pub(crate) const fn name(self, kind: ForgeKind) -> &'static str {
         match (kind, self) {
-            (ForgeKind::Github, Self::Comments) => "Pull requests: read",
+            (ForgeKind::Github, Self::Contents) => "Contents: read",
+            (ForgeKind::Github, Self::Comments | Self::Reviews) => "Pull requests: read",
             (ForgeKind::Github, Self::Answers) => "Pull requests: write",
             (ForgeKind::Github, Self::Access) => "Metadata: read",
             (ForgeKind::Github, Self::Statuses) => "Commit statuses: read",

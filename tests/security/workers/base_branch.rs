@@ -164,3 +164,43 @@ fn the_result_is_about_the_merge_and_says_when_main_is_red() -> Result<()> {
     );
     Ok(())
 }
+
+#[test]
+fn a_refused_token_makes_the_state_unknown_and_a_cancelled_follow_up_is_answered() -> Result<()> {
+    let steps = [
+        write("fee", "task\n"),
+        Step::text("Raised."),
+        command("sh gate.sh x"),
+    ];
+    let forge = WithForge::of(1, Script::of_steps(steps))?;
+    let person = &forge.company.admin;
+    let id = ask(person, "--pull-request --must-pass true work")?;
+    assert_eq!(until_state(person, &id, "done")?["next_action"], "merge");
+
+    let token = forge.secrets.path().join("forge");
+    std::fs::write(&token, "expired")?;
+    until_listed(&forge, "state unknown")?;
+    let task = until_state(person, &id, "done")?;
+    assert_eq!(task["next_action"], "see_unchecked");
+    assert_has(
+        &task["remarks"].to_string(),
+        "could not read the pull request",
+    );
+    std::fs::write(&token, &forge.gitea.token)?;
+    until_listed(&forge, "passed")?;
+
+    ask(person, "--continue more")?;
+    at_gate(&forge.company, "x")?;
+    person.ends(0, &format!("cancel turn --session {id}"))?;
+    let comments = || forge.api("GET", "issues/1/comments", Value::Null);
+    wait_until("the notice", WITHIN, || {
+        Ok(comments()?.to_string().contains("was cancelled"))
+    })?;
+    // shows that another round has been made
+    colleague(&forge, &[("later", "1")])?;
+    wait_until("the next poll", WITHIN, || {
+        Ok(until_state(person, &id, "cancelled")?["pull_request_state"]["is_behind"] == true)
+    })?;
+    assert_eq!(items(&comments()?).len(), 1);
+    Ok(())
+}

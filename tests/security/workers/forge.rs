@@ -13,7 +13,7 @@ const SECRET: &str = "whsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz";
 pub(super) struct WithForge {
     pub(super) company: Company,
     pub(super) gitea: Gitea,
-    secrets: tempfile::TempDir,
+    pub(super) secrets: tempfile::TempDir,
     pub(super) model: ScriptedModel,
 }
 

@@ -1,6 +1,7 @@
 //! Asks the forge about the open pull requests of this node's sessions, for their state and for the conflict radar.
 
 use super::rows;
+use super::stop_notice::{PostedNotices, StopNotice};
 use crate::services::Services;
 use aiex_contract::background::{
     BackgroundChange, BackgroundStatus, FOLLOWING_LEVEL, PullState, SeenPull, WorkerNews,
@@ -17,6 +18,7 @@ use std::time::Duration;
 
 /// Its keys are the sessions with an open pull request.
 const NAMESPACE: &str = "pull_requests";
+const NOT_READ: &str = "the pull request; the Git host is unreachable or refuses the token, and the node's log has the cause";
 const RATE_LIMIT_WAIT_MAX: Duration = Duration::from_secs(3_600);
 
 /// A task at rest whose pull request was open.
@@ -26,6 +28,15 @@ struct OpenTask {
     epoch: u64,
     head_seq: u64,
     branch: String,
+    stop_notice: Option<StopNotice>,
+}
+
+/// What one round leaves for the next.
+#[derive(Default)]
+struct PollMemory {
+    /// The forge said nothing about these.
+    missed: BTreeSet<SessionId>,
+    notices: PostedNotices,
 }
 
 /// The time that one call of `see_pulls` takes of the whole cluster's: at most 1,800 requests an hour at GitHub, and
@@ -49,9 +60,10 @@ pub(super) async fn watch(services: &Services, session: SessionId) -> Result<(),
 
 /// Never ends by itself.
 pub(super) async fn follow(services: &Services) {
+    let mut memory = PollMemory::default();
     loop {
         tokio::time::sleep(Duration::from_millis(services.workers.config.forge_poll_ms)).await;
-        if let Err(refusal) = ask_about_all(services).await {
+        if let Err(refusal) = ask_about_all(services, &mut memory).await {
             tracing::debug!(
                 reason = refusal.message,
                 "could not list the open pull requests"
@@ -60,7 +72,7 @@ pub(super) async fn follow(services: &Services) {
     }
 }
 
-async fn ask_about_all(services: &Services) -> Result<(), Refusal> {
+async fn ask_about_all(services: &Services, memory: &mut PollMemory) -> Result<(), Refusal> {
     let rows = services.coordinator.registry_list_local(NAMESPACE).await?;
     let versions = BTreeMap::from_iter(rows.iter().filter_map(|it| {
         Some((
@@ -113,13 +125,22 @@ async fn ask_about_all(services: &Services) -> Result<(), Refusal> {
         }
     }
     let share = all.len().div_ceil(here.len().max(1)) as u32;
+    memory.notices.keep_only(&all);
+    let missed_before = std::mem::take(&mut memory.missed);
     for ((repository, team), tasks) in by_repository {
-        if let Err(cause) = ask_forge(services, (&repository, &team), &tasks, share).await {
+        memory.missed.extend(tasks.iter().map(|task| task.session));
+        if let Err(cause) = ask_forge(services, (&repository, &team), &tasks, share, memory).await {
             tracing::warn!(
                 repository,
                 cause,
                 "could not read the state of pull requests"
             );
+        }
+        for task in &tasks {
+            // a single failure would send each task's webhook twice, for nothing
+            if memory.missed.contains(&task.session) && missed_before.contains(&task.session) {
+                note(services, task, &SeenPull::unknown(task.number, NOT_READ)).await;
+            }
         }
     }
     Ok(())
@@ -148,6 +169,7 @@ async fn open_task(
         epoch: status.state.epoch,
         head_seq: status.head_seq,
         branch: published.branch.clone(),
+        stop_notice: StopNotice::of(session, status),
     };
     let is_archived = services
         .journal
@@ -170,6 +192,7 @@ async fn ask_forge(
     (repository, team): (&str, &str),
     tasks: &[OpenTask],
     share: u32,
+    memory: &mut PollMemory,
 ) -> Result<(), String> {
     let (forge, url) = services
         .workers
@@ -187,13 +210,30 @@ async fn ask_forge(
             Ok(all) => {
                 for task in tasks {
                     if let Some(seen) = all.iter().find(|it| it.number == task.number) {
+                        memory.missed.remove(&task.session);
                         note(services, task, seen).await;
+                        if let Some(notice) = task
+                            .stop_notice
+                            .as_ref()
+                            .filter(|_| seen.state == PullState::Open)
+                        {
+                            memory
+                                .notices
+                                .post_once(&repository, task.session, notice)
+                                .await;
+                        }
+                    } else {
+                        refused = Err(format!(
+                            "the Git host does not show pull request {}",
+                            task.number
+                        ));
                     }
                 }
             }
             Err(error) => match error.kind {
                 ForgeFailure::Refused => refused = Err(error.message),
                 ForgeFailure::RateLimited(wait) => {
+                    refused = Err(error.message);
                     tokio::time::sleep(wait.min(RATE_LIMIT_WAIT_MAX)).await;
                 }
                 _ => return Err(error.message),

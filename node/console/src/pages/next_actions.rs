@@ -2,12 +2,14 @@
 
 use super::sessions;
 use crate::html::markdown::is_web_link;
+use crate::html::widgets;
 use crate::problem::Fetched;
 use crate::viewer::Viewer;
 use aiex_contract::background::NextAction;
 use aiex_proto::v1;
 use maud::{Markup, html};
 
+const TITLE: &str = "Tasks that need you";
 const SHOWN_MAX: usize = 8;
 const READ_MAX: u32 = 100;
 
@@ -26,15 +28,16 @@ fn action_of(session: &v1::SessionSummary) -> Option<NextAction> {
 
 /// Nothing while no task needs the viewer.
 pub(super) fn card(viewer: &Viewer, found: Option<&Fetched<v1::FindSessionsReply>>) -> Markup {
-    let found = match found {
-        Some(Ok(found)) if !found.sessions.is_empty() && viewer.may("session.write") => found,
-        _ => return html! {},
+    let found = match found.filter(|_| viewer.may("session.write")) {
+        Some(Ok(found)) if !found.sessions.is_empty() => found,
+        Some(Err(error)) => return widgets::card(TITLE, error.explained()),
+        Some(Ok(_)) | None => return html! {},
     };
     let mut tasks = Vec::from_iter(&found.sessions);
     tasks.sort_by_key(|it| action_of(it));
     html! {
         section.card id="next-actions" {
-            h2 { "Tasks that need you" }
+            h2 { (TITLE) }
             @for task in tasks.iter().take(SHOWN_MAX) {
                 div.row.task id={ "task-" (task.session_id) } {
                     div { (sessions::link(task)) " " small { (task.project) } }

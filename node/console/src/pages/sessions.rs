@@ -100,6 +100,7 @@ pub(super) fn state_pill(session: &v1::SessionSummary) -> Markup {
         "needs an answer",
         "changes requested",
         "behind its base",
+        "state unknown",
     ]
     .contains(&state);
     html! {

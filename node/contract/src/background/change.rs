@@ -208,7 +208,9 @@ impl BackgroundStatus {
         let published = work.publication.iter();
         let base = published.clone().flat_map(|it| &it.base);
         let unanswered = published.flat_map(|it| &it.unanswered);
+        let unknown = self.pull().into_iter().flat_map(|pull| &pull.unread);
         base.map(|it| it.line(has_moved))
+            .chain(unknown.map(|part| format!("could not read {part}")))
             .chain(unanswered.map(|it| format!("the answer was not posted: {it}")))
             .chain(
                 work.branch
@@ -217,6 +219,20 @@ impl BackgroundStatus {
                     .map(|it| format!("the model did not get {it}")),
             )
             .collect()
+    }
+
+    /// The pull request on which the last turn is to be answered, and the key of that comment. The turn that opens a pull
+    /// request answers in its description.
+    pub fn owed_answer(&self, session_id: &str) -> Option<(u64, String)> {
+        let work = self.work()?;
+        let story = work.stories.last()?;
+        if story.is_published || story.asked.is_empty() {
+            return None;
+        }
+        // readers of the pull request cannot guess it, and so cannot keep an answer from being posted
+        let turn = format!("{session_id} {} {}", work.request.request_id, self.turns);
+        let key = blake3::hash(turn.as_bytes()).to_hex()[..16].to_owned();
+        Some((work.branch.number?, key))
     }
 
     pub fn is_open_to(&self, person: &crate::Participant) -> bool {

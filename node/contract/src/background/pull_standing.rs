@@ -42,6 +42,8 @@ pub struct SeenPull {
     pub is_approved: bool,
     /// By the forge's clock, of the newest such review that still stands; `i64::MAX` if it has no time.
     pub changes_requested_unix_s: Option<i64>,
+    /// What is unknown, and why. Each completes "could not read".
+    pub unread: Vec<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,6 +57,8 @@ pub struct PullStanding {
     pub has_conflicts: bool,
     pub checks: Option<PullChecks>,
     pub review: Option<PullReview>,
+    /// As [`SeenPull::unread`].
+    pub unread: Vec<String>,
 }
 
 /// What a task at rest needs from its sender, the most urgent first.
@@ -70,6 +74,17 @@ pub enum NextAction {
     CheckWithBase,
     SeeUnchecked,
     Merge,
+}
+
+impl SeenPull {
+    /// One that was open, and of which nothing could be read.
+    pub fn unknown(number: u64, unread: &str) -> Self {
+        Self {
+            number,
+            unread: vec![unread.to_owned()],
+            ..Self::default()
+        }
+    }
 }
 
 impl PullStanding {
@@ -97,6 +112,7 @@ impl PullStanding {
             // Gitea says the same while it has not looked yet
             has_conflicts: seen.has_conflicts && !has_tip,
             checks: seen.checks,
+            unread: seen.unread.clone(),
             review: match seen.changes_requested_unix_s {
                 Some(at) if at > work.branch.read_until_unix_s => {
                     Some(PullReview::ChangesRequested)
@@ -119,6 +135,7 @@ impl PullStanding {
             (checks(PullChecks::Failed), "checks failed"),
             (review(PullReview::ChangesRequested), "changes requested"),
             (self.is_behind, "behind its base"),
+            (!self.unread.is_empty(), "state unknown"),
             (checks(PullChecks::Running), "checks running"),
             (review(PullReview::Answered), "review answered"),
             (review(PullReview::Approved), "approved"),
@@ -152,6 +169,7 @@ impl NextAction {
             (_, Some(it)) if it.review == Some(PullReview::ChangesRequested) => Self::AddressReview,
             (_, Some(it)) if it.is_behind => Self::CheckWithBase,
             (TaskResult::Unchecked, _) => Self::SeeUnchecked,
+            (_, Some(pull)) if !pull.unread.is_empty() => Self::SeeUnchecked,
             (_, Some(it))
                 if it.checks == Some(PullChecks::Running)
                     || it.review == Some(PullReview::Answered) =>
@@ -239,6 +257,14 @@ mod tests {
                     ..on("checked")
                 },
                 None,
+            ),
+            (
+                SeenPull {
+                    unread: vec!["the checks".to_owned()],
+                    is_approved: true,
+                    ..on("checked")
+                },
+                Some(Do::SeeUnchecked),
             ),
             (asked(101), Some(Do::AddressReview)),
             (asked(100), None),

@@ -157,7 +157,7 @@ impl FeedbackReader<'_> {
         Ok(all)
     }
 
-    async fn at_gitlab(&self, number: u64) -> Result<Vec<Said>, Error> {
+    async fn at_gitlab(&mut self, number: u64) -> Result<Vec<Said>, Error> {
         let threads = self
             .api
             .pages(&format!(
@@ -165,6 +165,9 @@ impl FeedbackReader<'_> {
             ))
             .await?;
         let notes = threads.iter().flat_map(|it| items(&it["notes"]));
+        // a request for changes has its time only in a system note
+        let times = notes.clone().filter_map(|note| unix_s(&note["created_at"]));
+        self.all.newest_unix_s = times.fold(self.all.newest_unix_s, i64::max);
         let open = notes.filter(|it| {
             ["system", "internal", "resolved"]
                 .iter()

@@ -119,3 +119,78 @@ async fn five_hundred_pull_requests_take_ten_requests_at_github() {
         (true, Some(PullChecks::Failed), Some(1_798_884_000), "abc")
     );
 }
+
+#[tokio::test]
+async fn checks_that_github_hides_differ_from_no_checks() {
+    let open =
+        json!({"state": "OPEN", "commits": {"nodes": [{"commit": {"statusCheckRollup": null}}]}});
+    let error = json!({"message": "Resource not accessible", "path": ["repository", "p1", "commits", "nodes", 0, "commit", "statusCheckRollup"]});
+    let answer = json!({"data": {"repository": {"p1": open, "p2": open}}, "errors": [error]});
+    let (repository, _requests) = mock(ForgeKind::Github, "acme/app", vec![(200, answer)]);
+    let all = repository.see_pulls(&[1, 2]).await.unwrap();
+    assert_eq!(
+        all[0].unread,
+        ["the checks, for which the token needs Commit statuses: read and Checks: read"]
+    );
+    assert!(all[1].unread.is_empty());
+}
+
+fn open_pull() -> Value {
+    json!({"number": 1, "iid": 1, "state": "opened", "html_url": "https://git.test/1", "web_url": "https://git.test/1"})
+}
+
+#[tokio::test]
+async fn each_refused_part_is_named_at_gitlab_and_gitea() {
+    for (kind, parts) in [
+        (
+            ForgeKind::Gitlab,
+            &["the base branch", "the reviews", "the pipeline"][..],
+        ),
+        (ForgeKind::Gitea, &["the checks", "the reviews"]),
+    ] {
+        let answers = vec![(200, open_pull()), (403, json!({})), (403, json!({}))];
+        let (repository, _requests) = mock(kind, "acme/app", answers);
+        let unread = repository.see_pulls(&[1]).await.unwrap().remove(0).unread;
+        assert_eq!(unread.len(), parts.len(), "{unread:?}");
+        assert!(
+            unread
+                .iter()
+                .zip(parts)
+                .all(|(line, part)| line.starts_with(part)),
+            "{unread:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_turn_reads_up_to_the_request_for_changes_at_gitlab() {
+    let note = |who, at| json!({"system": true, "author": {"id": who}, "created_at": at});
+    let (repository, _requests) = mock(
+        ForgeKind::Gitlab,
+        "acme/app",
+        vec![
+            (200, open_pull()),
+            (200, json!({})),
+            (
+                200,
+                json!([{"state": "requested_changes", "user": {"id": 1}}]),
+            ),
+            (
+                200,
+                json!([
+                    note(2, "2027-01-03T10:00:00Z"),
+                    note(1, LATER),
+                    note(1, EARLIER)
+                ]),
+            ),
+        ],
+    );
+    let polled = repository.see_pulls(&[1]).await.unwrap();
+    let threads = json!([{"notes": [note(1, LATER)]}]);
+    let turn = read(
+        ForgeKind::Gitlab,
+        vec![(200, threads), (200, json!([])), (200, json!([]))],
+    )
+    .await;
+    assert_eq!(polled[0].changes_requested_unix_s, Some(turn.newest_unix_s));
+}
