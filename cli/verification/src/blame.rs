@@ -1,5 +1,6 @@
 //! Whether a change is to blame for a failed test run: a function from the runs so far to the next run, or the ruling.
 
+mod chance;
 mod crashes;
 mod suite_run;
 #[cfg(test)]
@@ -13,7 +14,7 @@ use crate::{
     VerdictPurpose, is_same_failure, is_source_error,
     obstacles::Blocked,
     project_vm::VmStatus,
-    tally::{TalliedTest, counted, files_of, labels, new_failures, unmatched},
+    tally::{TalliedTest, files_of, labels, new_failures, unmatched},
     telling_line,
 };
 pub use crashes::too_few_pass;
@@ -293,70 +294,6 @@ impl Inquiry<'_> {
             old.fails_like(test)
                 || old.fails_like_renamed(test, is_changed(old) && is_changed(test))
         })
-    }
-
-    /// Why new failures do not count: chance, or the order of the files.
-    fn excuse(&self, new: &[TalliedTest], done: &Reruns) -> Decided<Option<String>> {
-        let order = self.leading_to(new);
-        let has_failed_twice = order.len() <= 1
-            && new
-                .iter()
-                .any(|test| self.failed_warm.contains(&test.label()));
-        if self.is_warm || has_failed_twice || !self.pass_again(new, files_of(new), false, done)? {
-            return Ok(None);
-        }
-        let how = if order.len() <= 1 || self.pass_again(new, order.clone(), true, done)? {
-            "failed once and passed when run again"
-        } else if self.not_in_base(new, &order, true, done)?.is_empty() {
-            "passed alone and failed after other test files, also without the change"
-        } else {
-            return Ok(None);
-        };
-        Ok(Some(format!(
-            "{} {how} ({})",
-            counted(new.len(), "test"),
-            new[0].name
-        )))
-    }
-
-    fn pass_again(
-        &self,
-        tests: &[TalliedTest],
-        files: Vec<String>,
-        in_order: bool,
-        done: &Reruns,
-    ) -> Decided<bool> {
-        let again = self.result(
-            Rerun {
-                tree: None,
-                files,
-                in_order,
-            },
-            done,
-        )?;
-        Ok(again.is_some_and(|run| {
-            let has_passed = |test: &TalliedTest| {
-                run.tally
-                    .0
-                    .iter()
-                    .any(|other| other.has_passed() && other.label() == test.label())
-            };
-            run.status.goes_on()
-                && tests.iter().all(has_passed)
-                && new_failures(&run.tally.failures(), tests).len() == tests.len()
-        }))
-    }
-
-    /// The files in the order in which they ran, up to the last of these failures, and all that ran beside them.
-    fn leading_to(&self, failures: &[TalliedTest]) -> Vec<String> {
-        let ran = &self.run.tally.0;
-        let end = ran
-            .iter()
-            .rposition(|test| test.is_async || failures.contains(test))
-            .map_or(0, |at| at + 1);
-        let mut unseen = BTreeSet::from_iter(self.files);
-        let files = ran[..end].iter().filter_map(|test| test.file.clone());
-        files.filter(|file| unseen.remove(file)).collect()
     }
 
     /// A run in which no test failed, and that failed all the same.

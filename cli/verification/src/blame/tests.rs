@@ -137,6 +137,16 @@ fn chance_order_and_the_machine_are_not_the_change() {
             "b:ok a:red, 0=a:ok, now=a:ok, now=b:ok a:red, 0=b:ok a:ok",
             "fails newly",
         ),
+        (
+            "",
+            "a:red b:red c:red, 0=a:ok b:ok c:ok, now=a:red",
+            "fails newly",
+        ),
+        (
+            "",
+            "a:red b:red c:red, 0=a:ok b:ok c:ok, now=a:ok, now=a:ok b:red c:ok",
+            "fails newly",
+        ),
         ("all", "a:traced, now=a:ok", "holds"),
         ("all", "a:traced, now=a:red", "fails required"),
         ("", "a:red, 0=late", "unchecked"),
