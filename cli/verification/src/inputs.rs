@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
+    rc::Rc,
     sync::Arc,
 };
 
@@ -40,6 +41,14 @@ pub enum Input {
     OldFailure(String),
     /// A test of the file that was skipped or excluded. Never changes.
     SkippedTest(String),
+    /// A file that Git ignores, such as `.env`.
+    IgnoredFile(String),
+}
+
+/// The files that Git ignores. They may be many and large, so only those are hashed that a test has read.
+pub trait IgnoredFiles: std::fmt::Debug {
+    /// 0 for a missing one. `None` for one that is no input: it is fetched or built, or has been written during this verdict.
+    fn hash(&self, path: &str) -> Option<u64>;
 }
 
 impl std::fmt::Display for Input {
@@ -52,6 +61,7 @@ impl std::fmt::Display for Input {
             | Self::Module(name)
             | Self::Exists(name)
             | Self::Declarations(name)
+            | Self::IgnoredFile(name)
             | Self::File(name) => out.write_str(name),
             Self::Modules => out.write_str("the list of modules"),
             Self::Directory(path) => write!(out, "the list of files in ./{path}"),
@@ -78,6 +88,7 @@ impl Input {
             | Self::SkippedTest(_)
             | Self::Modules
             | Self::File(_)
+            | Self::IgnoredFile(_)
             | Self::Directory(_) => None,
         }
     }
@@ -92,6 +103,7 @@ pub struct Inputs {
     pub(crate) other_files: u64,
     /// Names the trees that failures are compared with.
     pub base: u64,
+    pub ignored: Option<Rc<dyn IgnoredFiles>>,
 }
 
 impl Inputs {
@@ -120,6 +132,7 @@ impl Inputs {
                 .collect(),
             files,
             base: 0,
+            ignored: None,
         }
     }
 
@@ -146,12 +159,17 @@ impl Inputs {
             Input::Exists(module) => of_module(module, |it| 1 + u64::from(it.is_opaque)),
             Input::Modules => sum(self.modules.keys()),
             Input::File(path) => self.files.get(path).copied().unwrap_or(0),
+            Input::IgnoredFile(path) => self.ignored_hash(path).unwrap_or(u64::MAX),
             Input::Directory(path) if path.is_empty() => sum(self.files.keys()),
             Input::Directory(path) => sum(self
                 .files
                 .range(format!("{path}/")..format!("{path}0"))
                 .map(|it| it.0)),
         }
+    }
+
+    pub(crate) fn ignored_hash(&self, path: &str) -> Option<u64> {
+        self.ignored.as_ref()?.hash(path)
     }
 
     pub(crate) fn is_directory(&self, path: &str) -> bool {

@@ -140,7 +140,11 @@ impl<'r> Recording<'r> {
     /// The parts of a stage ran at the same time, so each counts as earlier than the others.
     fn add_stage(&mut self, parts: &[Part]) {
         let mut seen = Vec::from_iter(parts.iter().map(|part| self.seen(&part.lines)));
-        let is_data = |input: &&Input| matches!(input, Input::File(path) if !is_elixir(path) && self.now.files.contains_key(path));
+        let is_data = |input: &&Input| match input {
+            Input::File(path) => !is_elixir(path) && self.now.files.contains_key(path),
+            Input::IgnoredFile(_) => self.now.hash(input) != 0,
+            _ => false,
+        };
         self.data
             .extend(seen.iter().flatten().filter(is_data).cloned());
         if parts.len() > 1 {
@@ -222,6 +226,14 @@ impl<'r> Recording<'r> {
         };
         if !self.now.files.contains_key(end) {
             seen.insert(Input::Directory(end.to_owned()));
+            // what is missing below an ignored directory was mostly a test's temporary file
+            if self
+                .now
+                .ignored_hash(path)
+                .is_some_and(|hash| hash != 0 || path == end)
+            {
+                seen.insert(Input::IgnoredFile(path.to_owned()));
+            }
         }
         seen.insert(Input::File(end.to_owned()));
     }

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use aiex_contract::path_matches;
+use aiex_contract::{Writers, path_matches};
 
 use crate::FileChange;
 
@@ -54,6 +54,20 @@ pub(super) struct AbsentSettings(Vec<PathBuf>);
 impl AbsentSettings {
     pub(super) fn of(root: &Path) -> Self {
         Self(places(root).filter(|place| !place.exists()).collect())
+    }
+
+    /// Those that these writes may have created.
+    pub(super) fn written_by(&self, root: &Path, writers: &Writers) -> Self {
+        let is_written = |place: &&PathBuf| {
+            let mut written = writers
+                .alone
+                .iter()
+                .chain(&writers.shared)
+                .map(|path| root.join(path));
+            place.exists()
+                && written.any(|path| path.starts_with(place) || place.starts_with(&path))
+        };
+        Self(self.0.iter().filter(is_written).cloned().collect())
     }
 
     /// Renames those that are there now, and says so.

@@ -30,6 +30,7 @@ mod needs;
 mod online;
 mod outside;
 mod outside_notes;
+mod planted_files;
 mod project_copy;
 mod read_git;
 mod read_only;
@@ -52,7 +53,7 @@ use std::time::Duration;
 use aiex_contract::{ExtraAccess, Need, Writers};
 use aiex_tool_calls::RunCommand;
 
-use super::{Executor, agent_settings::AbsentSettings, outcome_builder::OutcomeBuilder};
+use super::{Executor, outcome_builder::OutcomeBuilder};
 use crate::{
     ToolOutcome, ToolStatus, Verdict,
     access_log::AccessLog,
@@ -63,7 +64,7 @@ use crate::{
     sandbox::{Access, Finished, Job, Mount, Tier, WriteWatch},
 };
 use aiex_graph::mix_file::read_mix_file;
-use aiex_verification::obstacles::{self, HostMachine as _};
+use aiex_verification::obstacles;
 use aiex_verification::output_sanitizing::clip;
 use changed_files::{Effects, Sources};
 pub use checkup::CheckupLine;
@@ -257,22 +258,13 @@ impl Executor {
         watch: Option<&WriteWatch>,
         trail: &mut AccessLog,
     ) -> Result<Finished> {
-        let before = (self.config.policy.worker.is_none() && !self.has_network())
-            .then(|| self.inner_repositories())
-            .flatten();
-        let root = &self.config.project_root;
-        let absent = AbsentSettings::of(root);
+        let guard = planted_files::PlantedFileGuard::start(self);
         let finished = self.run_checked(wanted, watch, trail);
-        let put_aside = absent.put_aside(root);
+        let planted = guard.finish(downloads::fetches_dependencies(&wanted.parts()));
         let mut finished = finished?;
-        put_aside.iter().for_each(|remark| finished.remark(remark));
-        finished.broke_rules |= !put_aside.is_empty();
-        if let Some(before) = before {
-            self.disable_planted(
-                &before,
-                downloads::fetches_dependencies(&wanted.parts()),
-                &mut finished,
-            );
+        finished.broke_rules |= !planted.settings.is_empty();
+        for remark in planted.settings.iter().chain(&planted.repositories) {
+            finished.remark(remark);
         }
         Ok(finished)
     }

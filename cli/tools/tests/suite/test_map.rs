@@ -423,3 +423,23 @@ fn the_map_sees_a_mode_and_what_an_applications_mix_file_reads() {
     .unwrap();
     assert_eq!(ran("all/README.md"), 1);
 }
+
+#[test]
+fn an_ignored_file_runs_its_readers_unless_they_wrote_it() {
+    let writes =
+        r#"File.write!("private/out", inspect(System.os_time())); File.read!("private/out")"#;
+    for (body, path, wanted) in [
+        (r#"File.read!("private/rates")"#, "private/rates", "reader"),
+        (r#"File.read("local.env")"#, "local.env", "reader"),
+        (writes, "private/out", ""),
+    ] {
+        let project = shop(None, &[("reader", body)]);
+        project.put(".gitignore", "/runs\n/private\n/local.env\n");
+        project.put("private/rates", "1");
+        let ran_after = |old, new| change(&project, "lib/shop.ex", old, new).1;
+        assert_eq!(ran_after("unused1", "unused2"), "reader");
+        assert_eq!(ran_after("unused2", "unused3"), "", "{body}");
+        project.put(path, "2");
+        assert_eq!(ran_after("unused3", "unused4"), wanted, "{body}");
+    }
+}

@@ -12,7 +12,6 @@ use super::super::Executor;
 use crate::{
     git_setup::GitSetup,
     path::WorkspacePath,
-    sandbox::Finished,
     walk::{WalkFilter, walk},
 };
 
@@ -60,18 +59,16 @@ impl Executor {
         ))
     }
 
-    /// Other repositories were read-only to the command, so their changes are the person's.
+    /// Other repositories were read-only to the command, so their changes are the person's. Gives a remark on each;
+    /// `None` when not all directories could be searched.
     pub(super) fn disable_planted(
         &self,
         before: &InnerRepositories,
         has_fetched: bool,
-        finished: &mut Finished,
-    ) {
+    ) -> Option<Vec<String>> {
         let root = &self.config.project_root;
-        let Some(after) = self.inner_repositories() else {
-            return finished
-                .remark("the project now has too many files to search it for new Git hooks");
-        };
+        let after = self.inner_repositories()?;
+        let mut remarks = Vec::new();
         for (git, stamps) in after.0 {
             let is_written = before.0.get(&git).is_none_or(|then| {
                 has_fetched && git.starts_with(root.join("deps")) && *then != stamps
@@ -87,11 +84,12 @@ impl Executor {
                 |error| format!("do not run Git there; renaming it failed: {error}"),
                 |()| format!("it was renamed to {DISABLED}"),
             );
-            finished.remark(&format!(
+            remarks.push(format!(
                 "{} was written while this ran, and Git would run its {programs}; {done}",
                 git.strip_prefix(root).unwrap_or(&git).display()
             ));
         }
+        Some(remarks)
     }
 
     fn programs_of(&self, git: &Path) -> Option<String> {

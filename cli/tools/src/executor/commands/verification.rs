@@ -8,6 +8,7 @@ mod closed_sources;
 mod compile;
 mod existing_tests;
 mod format;
+mod ignored_files;
 mod migrations;
 mod new_warnings;
 mod own_checks;
@@ -26,7 +27,7 @@ use std::{collections::BTreeSet, sync::atomic::Ordering};
 use aiex_tool_calls::{PLAN_FILES_MAX, Terms, Verify};
 use aiex_verification::{STEPS, inputs::tree_hash, is_elixir, obstacles::Blocked, skip_rest};
 
-use super::super::Executor;
+use super::{super::Executor, planted_files::PlantedFileGuard};
 use crate::{
     BaseTree, FileChange, Obstacle, StepStatus, TestChangeRule, ToolStatus, Verdict,
     VerdictOutcome, VerdictPurpose, VerdictStep,
@@ -278,7 +279,14 @@ impl Executor {
             (verdict, _) = self.with_offers(|| {
                 let verifier = Verifier::new(self, requested);
                 tree = tree_hash(&verifier.files);
-                verifier.verdict(trail)
+                // without a session, another agent may write its settings meanwhile
+                let is_guarded = self.session_record().is_some() && self.check_copy.is_none();
+                let guard = is_guarded.then(|| PlantedFileGuard::start(self));
+                let (mut verdict, blocked) = verifier.verdict(trail);
+                verdict
+                    .steps
+                    .extend(guard.and_then(|guard| guard.finish(false).step()));
+                (verdict, blocked)
             });
         } else {
             skip_rest(&mut verdict.steps, "no Elixir source was changed");

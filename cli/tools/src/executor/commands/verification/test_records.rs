@@ -6,6 +6,7 @@ use std::{
     collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
+    rc::Rc,
     sync::Arc,
 };
 
@@ -29,6 +30,7 @@ use super::{
     },
     affected_tests::FinishedRun,
     compile::COMPILE_LIMIT,
+    ignored_files::IgnoredOnDisk,
     verifier::Verifier,
 };
 use crate::{
@@ -119,6 +121,7 @@ impl Verifier<'_> {
         }
         let mut now = Inputs::new(&modules, self.files.clone(), &layout, &machine);
         now.base = self.base_hash();
+        now.ignored = Some(Rc::new(IgnoredOnDisk::new(self.tools)));
         Ok(Suite {
             project: project.clone(),
             now,
@@ -168,7 +171,8 @@ impl Verifier<'_> {
         token: &str,
     ) -> BTreeMap<String, PassedFile> {
         let files = self.tools.file_hashes_with(&self.requested.base);
-        let afterwards = Inputs::new(&suite.modules, files, &suite.layout, &suite.machine);
+        let mut afterwards = Inputs::new(&suite.modules, files, &suite.layout, &suite.machine);
+        afterwards.ignored.clone_from(&suite.now.ignored);
         let root = self.tools.sandbox().inside(&self.tools.shown_root(None));
         let path_of = |file: &String| suite.project.child(file).to_string();
         let answer = &finished.answer;
