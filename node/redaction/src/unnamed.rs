@@ -2,22 +2,24 @@
 
 use crate::names::is_public_label;
 use crate::values::{is_key, is_password, is_random};
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 pub(crate) const KIND: &str = "unnamed";
 const WORD_BYTES: RangeInclusive<usize> = 12..=128;
 /// A shorter word without quotes may be a name.
 const UNQUOTED_BYTES_MIN: usize = 22;
-/// A text with more is a table of data.
+/// A text with more is a table of data. Words with a public label do not count.
 const FINDS_MAX: usize = 64;
 const LABEL_BYTES_MAX: usize = 48;
 const SIGNS: [char; 9] = ['!', '@', '#', '%', '^', '&', '*', '~', '|'];
 
 /// Shows `keep` each generated key in mixed case, and each password that a complexity rule would accept.
 pub(crate) fn find(text: &str, keep: &mut dyn FnMut(&str)) {
-    // whether each has a public label anywhere in the text
-    let (mut end, mut finds) = (0, BTreeMap::new());
+    let mut end = 0;
+    let mut finds = BTreeSet::new();
+    // a public label anywhere in the text holds for all of it
+    let mut public = BTreeSet::new();
     let unpadded = text.trim_end_matches('=');
     for bytes in text.as_bytes().split(is_separator) {
         let mut start = end;
@@ -34,17 +36,18 @@ pub(crate) fn find(text: &str, keep: &mut dyn FnMut(&str)) {
             word = word.rsplit_once('&').map_or(word, |it| it.0);
         }
         if WORD_BYTES.contains(&word.len()) && is_secret(word, before.ends_with(['"', '\''])) {
-            *finds.entry(word).or_insert(false) |=
-                before.ends_with("base64,") || is_public_label(label(before));
+            if before.ends_with("base64,") || is_public_label(label(before)) {
+                finds.remove(word);
+                public.insert(word);
+            } else if !public.contains(word) {
+                finds.insert(word);
+            }
             if finds.len() == FINDS_MAX {
                 break;
             }
         }
     }
-    finds
-        .into_iter()
-        .filter(|it| !it.1)
-        .for_each(|it| keep(it.0));
+    finds.into_iter().for_each(keep);
 }
 
 const fn is_separator(byte: &u8) -> bool {
@@ -97,4 +100,23 @@ fn label(before: &str) -> &str {
     name.rsplit(|it: char| !it.is_ascii_alphanumeric() && !"_-".contains(it))
         .next()
         .unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn public_ids_do_not_use_up_the_finds() {
+        let secret = "Yd64gHs2Ju95fKa1Xe06wMo8";
+        let rows = (0..2 * FINDS_MAX).map(|number| {
+            let id = format!("Zq81hTk0Wm52xLp9Rv73nB{number}");
+            assert!(is_secret(&id, false), "{id}");
+            format!("got {id}\nid: {id}\ngot {id}\n")
+        });
+        let text = rows.collect::<String>() + secret;
+        let mut found = Vec::new();
+        find(&text, &mut |word| found.push(word.to_owned()));
+        assert_eq!(found, [secret]);
+    }
 }
