@@ -23,6 +23,7 @@ pub struct Coordinator {
     data: DataDir,
     background_tasks: BackgroundTasks,
     gossip: Option<Service>,
+    unrestored_shards: Vec<u16>,
 }
 
 impl Coordinator {
@@ -46,6 +47,7 @@ impl Coordinator {
             };
             let opening = Startup::begin(&config, peer_port).await?;
             let first_marker = opening.first_marker();
+            let unrestored_shards = opening.unrestored_shards();
             let (path, limits, simulated) = (
                 config.data_dir.clone(),
                 config.limits,
@@ -78,9 +80,15 @@ impl Coordinator {
                     data,
                     background_tasks,
                     gossip,
+                    unrestored_shards,
                 },
             ))
         })
+    }
+
+    /// Returns the shards that this start restored empty because the backup lacks them, by their numbers in the backup.
+    pub fn unrestored_shards(&self) -> &[u16] {
+        &self.unrestored_shards
     }
 
     /// Stops accepting, finishes what was accepted, flushes every state, syncs the log and gives up the directory.
@@ -96,6 +104,7 @@ impl Coordinator {
                 data,
                 background_tasks,
                 gossip,
+                ..
             } = self;
             let Some(local) = handle.close() else {
                 return Ok(());

@@ -53,6 +53,8 @@ pub struct Restore {
 pub(crate) struct CheckedBackup {
     pub(crate) restore: Restore,
     pub(crate) shards: u16,
+    /// The shards that had no quorum when it was taken.
+    pub(crate) missing_shards: Vec<u16>,
     /// The whole backup, then its increments.
     files: Vec<PathBuf>,
     /// For each group the last of the files that has its whole state; those before it only add blobs.
@@ -66,6 +68,7 @@ struct FileSummary {
     previous: Option<[u8; 32]>,
     hash: [u8; 32],
     whole_groups: Vec<u16>,
+    missing_shards: Vec<u16>,
 }
 
 /// The empty stores of a new node.
@@ -235,10 +238,12 @@ fn summarize(file: &Path) -> Result<FileSummary, Error> {
         return Err(backup_error(file, &reason));
     }
     let (mut previous, mut whole_groups) = (None, Vec::new());
+    let mut missing_shards = Vec::new();
     loop {
         match reader.next()?.0 {
             BackupPart::Previous { hash } => previous = Some(hash),
             BackupPart::Missing { group } => {
+                missing_shards.push(group);
                 tracing::warn!(
                     "the backup is incomplete: the sessions and audit records of shard {group} are not restored"
                 );
@@ -251,6 +256,7 @@ fn summarize(file: &Path) -> Result<FileSummary, Error> {
                     previous,
                     hash,
                     whole_groups,
+                    missing_shards,
                 });
             }
             _ => {}
@@ -266,6 +272,7 @@ impl Restore {
     pub(crate) fn check(self) -> Result<CheckedBackup, Error> {
         let files = chain::files_upto(&self.file)?;
         let (mut whole_in, mut last) = (BTreeMap::new(), None::<FileSummary>);
+        let mut missing_shards = Vec::new();
         for (nth, file) in files.iter().enumerate() {
             let sound = files[..nth].last().map(PathBuf::as_path);
             let summary = summarize(file).map_err(|error| chain::broken(error, sound))?;
@@ -281,6 +288,7 @@ impl Restore {
                 return Err(chain::broken(backup_error(file, &reason), sound));
             }
             whole_in.extend(summary.whole_groups.iter().map(|group| (*group, nth)));
+            missing_shards.extend_from_slice(&summary.missing_shards);
             last = Some(summary);
         }
         // What an earlier master key wrapped is replaced by then.
@@ -296,6 +304,7 @@ impl Restore {
         Ok(CheckedBackup {
             restore: self,
             shards,
+            missing_shards,
             files,
             whole_in,
         })
@@ -393,5 +402,39 @@ impl CheckedBackup {
                 _ => {}
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::peer_protocol::encode;
+
+    fn framed(part: &BackupPart) -> Vec<u8> {
+        let body = encode(part, &[]);
+        [&(body.len() as u32).to_le_bytes()[..], &body[..]].concat()
+    }
+
+    #[test]
+    fn a_checked_backup_names_the_shards_that_it_lacks() {
+        let mut bytes = framed(&BackupPart::Cluster {
+            format: FORMAT,
+            cluster: [0; 16],
+            shards: 2,
+            key: String::new(),
+        });
+        bytes.extend(framed(&BackupPart::Group { group: 0 }));
+        bytes.extend(framed(&BackupPart::Missing { group: 1 }));
+        let hash = *blake3::hash(&bytes).as_bytes();
+        bytes.extend(framed(&BackupPart::End { hash }));
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("part.backup");
+        fs::write(&file, bytes).unwrap();
+        let restore = Restore {
+            file,
+            key: String::new(),
+            scope_of: |_| None,
+        };
+        assert_eq!(restore.check().unwrap().missing_shards, [1]);
     }
 }

@@ -138,6 +138,13 @@ impl<'a> Startup<'a> {
         Ok(())
     }
 
+    /// Returns the shards that the backup lacks; none without a restore.
+    pub(crate) fn unrestored_shards(&self) -> Vec<u16> {
+        self.restored
+            .as_ref()
+            .map_or_else(Vec::new, |(backup, _)| backup.missing_shards.clone())
+    }
+
     /// Returns what an empty directory is marked with.
     pub(crate) fn first_marker(&self) -> Marker {
         let (cluster_uuid, node) = match &self.admitted {

@@ -89,7 +89,7 @@ impl App {
         let secured = security::open(&config, &handle, keys, &workspaces).await?;
         let (journal, tokens, security) = (secured.journal, secured.tokens, secured.security);
         let restored = restore.filter(|_| handle.node_id() == FOUNDER);
-        security::record_start(&security, &config, restored.as_ref());
+        security::record_start(&security, &config, restored.as_ref(), &coordinator);
         if restored.is_some() {
             restore::sort_out_blobs(&journal, &handle).await;
         }

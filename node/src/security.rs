@@ -8,7 +8,7 @@ use aiex_agent::{Clock, SystemClock};
 use aiex_audit::AuditRecord;
 use aiex_audit_trail::{AuditTrail, CheckpointSink};
 use aiex_context::WorkspaceStore;
-use aiex_coordinator::{Handle, Restore};
+use aiex_coordinator::{Coordinator, Handle, Restore};
 use aiex_governance::{
     KmsPlugin, OwnKeys, PolicyInForce, Security, TokenDirectory, TokenFreshness,
 };
@@ -133,16 +133,26 @@ pub(crate) fn make_keys_private(keys: &MasterKeyStore) {
 }
 
 /// Records the start with the settings that weaken a protection, and a restore.
-pub(crate) fn record_start(security: &Security, config: &Config, restored: Option<&Restore>) {
+pub(crate) fn record_start(
+    security: &Security,
+    config: &Config,
+    restored: Option<&Restore>,
+    coordinator: &Coordinator,
+) {
     let record = |action| AuditRecord::new(action, SystemClock.now_unix_ms());
     if let Some(restore) = restored {
         tracing::warn!(
             "restored the backup, so later changes are undone: revoke tokens and erase sessions again, repeat changes to holds, policy, budgets and keys, and start a new audit sink"
         );
-        security.trail.note(AuditRecord {
+        let mut restored = AuditRecord {
             resource: restore.file.display().to_string(),
             ..record("cluster.restored")
-        });
+        };
+        let missing = coordinator.unrestored_shards();
+        if !missing.is_empty() {
+            restored.add(json!({"incomplete": true, "missing_shards": missing}));
+        }
+        security.trail.note(restored);
     }
     let mut started = record("node.started");
     started.add(json!({
