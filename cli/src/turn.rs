@@ -237,12 +237,7 @@ fn run_one(
                 put_away(&client, session_id, &state, before.as_deref()).await?;
             }
         }
-        ended.map(|it| TurnResult {
-            is_answered: it.exit == Exit::Done
-                && driver.progress().end().is_some()
-                && order.task.ask_options().is_some(),
-            ..it
-        })
+        ended
     })
 }
 
@@ -267,7 +262,7 @@ async fn finish(
         session_id: session_id.to_owned(),
         may_go_on: can_ask && progress.ending() == Ending::LimitReached,
         options: progress.options().clone(),
-        is_answered: false,
+        is_answered: progress.is_answered(),
         instead,
     })
 }

@@ -26,6 +26,7 @@ pub(crate) enum Follow {
 pub struct Progress {
     follow: Follow,
     turn: Option<u32>,
+    is_free_request: bool,
     calls: HashMap<String, ToolUse>,
     /// Calls for which one yes is not enough.
     guarded: BTreeSet<String>,
@@ -121,6 +122,7 @@ impl Progress {
         Self {
             follow,
             turn: None,
+            is_free_request: false,
             calls: HashMap::new(),
             guarded: BTreeSet::new(),
             report: TurnReport::default(),
@@ -169,6 +171,7 @@ impl Progress {
                 let sent = std::mem::take(&mut self.asked.1.must_pass);
                 *self = Self {
                     turn: Some(*turn),
+                    is_free_request: task.ask_options().is_some(),
                     allows_unchecked: self.allows_unchecked,
                     awaits_check: self.awaits_check && self.turn.is_none(),
                     ..Self::new(self.follow.clone())
@@ -263,6 +266,11 @@ impl Progress {
     /// Whether the followed turn has started.
     pub fn has_begun(&self) -> bool {
         self.turn.is_some()
+    }
+
+    /// Whether the turn is a free request that has ended well, and was not just sent to a worker.
+    pub fn is_answered(&self) -> bool {
+        self.is_free_request && self.end.is_some() && self.ending() == Ending::Done
     }
 
     /// Notes that a person or a rule refused a change.

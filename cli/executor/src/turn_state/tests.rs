@@ -48,6 +48,22 @@ fn only_the_followed_turn_counts() {
 }
 
 #[test]
+fn a_resumed_request_is_answered_once_it_completes() {
+    let completed = finished(r#"{"end":"completed"}"#);
+    let mut progress = Progress::new(Follow::Latest);
+    progress.apply(&read(
+r#"{"type":"turn_started","turn":2,"request_id":"r","task":{"task":"ask","text":"work"},"model":"m","workspace_id":""}"#,
+));
+    assert!(!progress.is_answered());
+    progress.apply(&completed);
+    assert!(progress.is_answered());
+    let explain = read(
+        r#"{"type":"turn_started","turn":2,"request_id":"r-2","task":{"task":"explain","target":"Shop"},"model":"m","workspace_id":""}"#,
+    );
+    assert!(!after(&[explain, completed]).is_answered());
+}
+
+#[test]
 fn the_end_decides_the_exit_code() {
     for (end, exit) in [
         (r#"{"end":"completed"}"#, Ending::Done),
