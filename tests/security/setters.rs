@@ -109,6 +109,13 @@ fn erasure_finds_a_person_under_every_spelling_of_their_address() -> Result<()> 
         let person = company.person(user, "developer")?;
         person.ends(0, "explain code lib/shop.ex")?;
     }
+    let misspelt = "erase sessions --user anna@example.com --reason asked --yes --json";
+    let ran = company.admin.run(misspelt.split(' '))?;
+    ran.expect(1)?;
+    assert_eq!(
+        ran.document()?,
+        json!({"user": "anna@example.com", "erased": [], "unknown_user": true})
+    );
     let erase = "erase sessions --user ANA@example.com --reason asked --yes";
     company.admin.ends(0, erase)?;
     let left = &company.admin.json("list sessions")?["sessions"];

@@ -28,7 +28,12 @@ pub(super) fn run(invocation: &Invocation, args: &EraseSessions) -> Result<Exit,
                 format!("{user} owns no sessions")
             }
         })?;
-        return Ok(Exit::Done);
+        // a misspelt name must not pass for a completed erasure
+        return Ok(if owned.unknown_user {
+            Exit::Failed
+        } else {
+            Exit::Done
+        });
     }
     let preview = format!("All sessions of {user} ({count}) will be permanently unreadable.");
     if !args.yes && !confirm(invocation, "erase", &preview)? {
