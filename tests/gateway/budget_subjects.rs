@@ -38,7 +38,10 @@ fn a_person_is_bound_by_all_that_names_them() -> Result<()> {
     )?;
     gets("over-openai", 429)?;
     gets("over-gemini", 200)?;
-    world.aiex("remove budget requests/month/user:ida@SHOP.example,model:over-openai")?;
+    world.aiex_says(
+        "remove budget requests/month/user:ida@SHOP.example,model:over-openai",
+        "its usage is forgotten",
+    )?;
 
     world.aiex_says(
         "create team web --member ida@shop.example,joe",

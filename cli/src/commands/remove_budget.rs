@@ -13,5 +13,8 @@ pub(super) fn run(invocation: &Invocation, name: String) -> Result<Exit, Error> 
     invocation
         .output
         .either(&document, |_| format!("removed {name}"))?;
+    invocation
+        .output
+        .note("its usage is forgotten: if you create this budget again, it counts from zero");
     Ok(Exit::Done)
 }
