@@ -133,6 +133,8 @@ pub(crate) fn step_lines(
 /// The files that a command changed and that no diff shows.
 fn overwritten(accesses: &[FileAccess], theme: Theme) -> Vec<String> {
     const NAMED_MAX: usize = 10;
+    // a call records no more files for one reason
+    const RECORDED_MAX: usize = 100;
     let mut lines = Vec::new();
     for (reason, fate) in [
         (IGNORED_KEPT, "ignored by Git; undo can restore it"),
@@ -147,11 +149,17 @@ fn overwritten(accesses: &[FileAccess], theme: Theme) -> Vec<String> {
             };
             lines.push(theme.warning(&format!("  {} {verb} ({fate})", file.path.escape_debug())));
         }
-        lines.extend(
-            files
-                .next()
-                .map(|_| theme.warning("  and more; aiex undo --dry-run lists them")),
-        );
+        let more = files.count();
+        if more > 0 {
+            let bound = if NAMED_MAX + more >= RECORDED_MAX {
+                "at least "
+            } else {
+                ""
+            };
+            lines.push(theme.warning(&format!(
+                "  and {bound}{more} more; aiex undo --dry-run lists them"
+            )));
+        }
     }
     lines
 }
@@ -242,6 +250,25 @@ fn changed(changes: &[FileChange], theme: Theme) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn overwritten_files_that_are_not_named_are_counted() {
+        let access = FileAccess {
+            operation: "write".to_owned(),
+            path: "dev.db".to_owned(),
+            decision: "allowed".to_owned(),
+            reason: IGNORED_KEPT.to_owned(),
+            size_bytes: 0,
+        };
+        for (count, last) in [
+            (10, "  dev.db changed"),
+            (13, "  and 3 more;"),
+            (100, "  and at least 90 more;"),
+        ] {
+            let lines = overwritten(&vec![access.clone(); count], Theme::default());
+            assert!(lines.last().unwrap().starts_with(last), "{lines:?}");
+        }
+    }
 
     #[test]
     fn a_step_says_what_was_not_checked_and_what_is_lost() {
