@@ -215,6 +215,22 @@ fn secrets_stay_conflicts_write_nothing_and_a_take_can_be_undone() -> Result<()>
     until_gone(&company, &ana)
 }
 
+#[test]
+fn the_sender_is_warned_that_granted_hooks_do_not_run() -> Result<()> {
+    let (company, _model) = start_without_mix(1, Script::of_steps([Step::text("Done.")]), "")?;
+    let hooks =
+        ["./granted", "./other"].map(|script| json!({"type": "command", "command": script}));
+    let settings = json!({"hooks": {"Stop": [{"matcher": "", "hooks": hooks}]}});
+    company.write(".claude/settings.json", settings.to_string())?;
+    let ana = company.person("ana", "developer")?;
+    ana.ends(0, "create grant hook ./granted")?;
+    let said = ana.ends(0, "ask --background --model scripted work")?;
+    assert_has(&said, "is skipped: ./granted");
+    assert!(!said.contains("is skipped: ./other"), "{said}");
+    ana.run(["take", "session", "--wait", "--yes"])?;
+    until_gone(&company, &ana)
+}
+
 fn until_gone(company: &Company, ana: &CommandLine) -> Result<()> {
     wait_until("the worker and its token are gone", WITHIN, || {
         Ok(workers(company).is_empty() && !ana.ends(0, "list tokens")?.contains("worker"))

@@ -4,6 +4,7 @@ use crate::args::workers::WorkerOptions;
 use crate::config::{PROJECT_FILE, read_limited};
 use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
+use crate::output::printable;
 use crate::project::read_small;
 use crate::session_calls::request_id;
 use aiex_analysis::{MIX_FILE, read_mix_file};
@@ -45,6 +46,14 @@ pub(super) fn request(
     let mut grants = invocation
         .tools_place(workplace, &invocation.settings(None)?)
         .grants;
+    for (source, hook) in &workplace.setup.hooks {
+        if grants.contains(&Grant::Hook(hook.script.clone())) {
+            invocation.output.warn(&printable(&format!(
+                "hooks do not run on workers, so this one of {source} is skipped: {}",
+                hook.script
+            )));
+        }
+    }
     grants.retain(|it| !matches!(it, Grant::Need(_) | Grant::Hook(_) | Grant::File(_)));
     let publish = (options.branch || options.pull_request || options.add_to.is_some()).then_some(
         PublishTerms {
