@@ -360,10 +360,16 @@ fn dependencies(output: &str) -> Option<Blocked> {
     })
 }
 
-/// The certain causes if there are some. All offers stay, so that the person is asked once.
+/// The certain causes if there are some. Their offers are one question, without those that may not be needed: a yes
+/// to the database must not also pass an API key that the configuration merely looks for.
 pub fn joined(mut found: Vec<Blocked>) -> Option<Blocked> {
     let is_certain = found.iter().any(|it| it.is_certain);
-    found.retain(|it| it.is_certain == is_certain || !it.offers.is_empty());
+    let has_certain_offer = found
+        .iter()
+        .any(|cause| cause.is_certain && !cause.offers.is_empty());
+    found.retain(|cause| {
+        cause.is_certain == is_certain || !cause.offers.is_empty() && !has_certain_offer
+    });
     found.sort_by_key(|it| (!it.is_certain, it.obstacle.cause.clone()));
     found.dedup_by(|one, other| one.obstacle == other.obstacle);
     found.truncate(CAUSES_MAX);
@@ -433,7 +439,7 @@ mod tests {
 
     /// Needs, output, words of the obstacle, offers, and whether it is certain.
     #[rustfmt::skip]
-    const CASES: [(&str, &str, &str, usize, bool); 13] = [
+    const CASES: [(&str, &str, &str, usize, bool); 14] = [
         ("", "could not read file \"/etc/shop/key\": no such file or directory", "\"/etc/shop\"", 0, false),
         ("connect\tlocalhost\t5432", "", "create grant service localhost:5432", 1, true),
         ("connect\t127.0.0.1\t6379", "", "denied by a rule", 0, true),
@@ -443,7 +449,8 @@ mod tests {
         ("variable\tREGION", "variable \"REGION\" is not set", "grant variable REGION", 1, true),
         ("variable\tPORT", "PORTS", "grant variable PORT", 1, false),
         ("variable\tKEY", "KEY is missing", "grant variable KEY", 0, true),
-        ("variable\tPORT\nconnect\tlocalhost\t5432", "", "localhost:5432", 2, true),
+        ("variable\tPORT\nconnect\tlocalhost\t5432", "", "localhost:5432", 1, true),
+        ("variable\tPORT\nconnect\tlocalhost\t7000", "", "nothing listens", 1, true),
         ("program\tcargo", "Erlang error: :enoent", "[\"/opt/none/bin\"]", 0, true),
         ("", "make: cargo: No such file or directory", "read_outside", 0, true),
         ("", "Unchecked dependencies\n* ecto (Hex package)", "mix.lock: ecto", 0, true),
