@@ -20,7 +20,7 @@ pub(crate) const BEAM_BYTES_MAX: u64 = 256 << 20;
 /// Larger files are known by their size and time.
 const HASHED_BYTES_MAX: u64 = 4 << 20;
 /// Changes with what is read of a BEAM file.
-const CACHE: &str = "compiled-1";
+const CACHE: &str = "compiled-2";
 
 /// Inode, size, and the time of the last change of status, which no program can set.
 type FileVersion = (u64, u64, i64, i64);

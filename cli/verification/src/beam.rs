@@ -42,6 +42,7 @@ pub struct CompiledFunction {
     pub name: String,
     pub arity: u8,
     pub is_public: bool,
+    pub is_macro: bool,
     /// Coverage never shows it.
     pub is_inlined: bool,
     pub line: u32,
@@ -206,6 +207,7 @@ fn function(
         name: head.items().first()?.text()?.to_owned(),
         arity: head.items().last()?.number()?,
         is_public: matches!(kind, Term::Atom("def" | "defmacro")),
+        is_macro: matches!(kind, Term::Atom("defmacro" | "defmacrop")),
         is_inlined: false,
         line: meta.get("line").and_then(Term::number).unwrap_or(0),
         generated_by: meta

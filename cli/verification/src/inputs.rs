@@ -43,6 +43,8 @@ pub enum Input {
     SkippedTest(String),
     /// A file that Git ignores, such as `.env`.
     IgnoredFile(String),
+    /// Whether a module exports the function of this name and arity.
+    Exported(String, String, u8),
 }
 
 /// The files that Git ignores. They may be many and large, so only those are hashed that a test has read.
@@ -55,7 +57,9 @@ impl std::fmt::Display for Input {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Environment => out.write_str("the set-up"),
-            Self::Function(module, name, arity) => write!(out, "{module}.{name}/{arity}"),
+            Self::Function(module, name, arity) | Self::Exported(module, name, arity) => {
+                write!(out, "{module}.{name}/{arity}")
+            }
             Self::Exports(name)
             | Self::Docs(name)
             | Self::Module(name)
@@ -76,6 +80,7 @@ impl Input {
     pub(crate) fn module(&self) -> Option<&str> {
         match self {
             Self::Function(module, ..)
+            | Self::Exported(module, ..)
             | Self::Exports(module)
             | Self::Docs(module)
             | Self::Module(module)
@@ -153,6 +158,12 @@ impl Inputs {
             Input::Function(module, name, arity) => {
                 self.function(module, name, *arity).map_or(0, |it| it.hash)
             }
+            Input::Exported(module, name, arity) => match self.modules.get(module) {
+                Some(compiled) if compiled.is_opaque => compiled.exports_hash,
+                _ => self.function(module, name, *arity).map_or(0, |function| {
+                    u64::from(function.is_public && !function.is_macro)
+                }),
+            },
             Input::Exports(module) => of_module(module, |it| it.exports_hash),
             Input::Docs(module) => of_module(module, |it| it.docs_hash),
             Input::Module(module) => of_module(module, |it| it.hash),

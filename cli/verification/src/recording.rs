@@ -155,10 +155,12 @@ impl<'r> Recording<'r> {
         }
         for (part, mut used) in parts.iter().zip(seen) {
             let Some(path) = &part.path else {
+                self.add_bystanding(&part.lines, &mut used);
                 self.common.extend(used);
                 continue;
             };
             self.add_kept(&part.lines, &mut used);
+            self.add_bystanding(&part.lines, &mut used);
             self.earlier.extend(used.iter().cloned());
             used.insert(Input::File(path.clone()));
             if part.is_compile {
@@ -179,6 +181,17 @@ impl<'r> Recording<'r> {
         }
     }
 
+    /// What a server ran to which the part sent nothing. That may still fail its tests, but they have neither given it a
+    /// value nor got one. So this comes after [`Self::add_kept`], or one server would tie all concurrent files together.
+    fn add_bystanding(&self, lines: &str, used: &mut BTreeSet<Input>) {
+        for fields in lines
+            .lines()
+            .filter_map(|line| line.strip_prefix("beside\t"))
+        {
+            self.add_functions(fields, used);
+        }
+    }
+
     fn relative(&self, path: &str) -> Option<String> {
         Some(
             Path::new(path)
@@ -194,7 +207,7 @@ impl<'r> Recording<'r> {
         for (kind, value) in lines.lines().filter_map(|it| it.split_once('\t')) {
             match kind {
                 "ran" => self.add_functions(value, &mut seen),
-                "exports" => seen.extend([Input::Exports(module_name(value))]),
+                "exports" => seen.extend([asked_export(value)]),
                 "docs" => seen.extend([Input::Docs(module_name(value))]),
                 "module" => seen.extend([Input::Module(module_name(value))]),
                 "exists" => seen.extend([Input::Exists(module_name(value))]),
@@ -351,6 +364,24 @@ impl<'r> Recording<'r> {
             }
         }
         own.extend(followed);
+    }
+}
+
+/// `fields` are a module and `NAME/ARITY`. What only the compiler defines is in no source, so all exports stand for it.
+fn asked_export(fields: &str) -> Input {
+    let (atom, function) = fields.split_once('\t').unwrap_or((fields, ""));
+    let is_in_source = |name: &str| {
+        !name.starts_with("MACRO-")
+            && !["__info__", "module_info", "behaviour_info"].contains(&name)
+    };
+    match function
+        .rsplit_once('/')
+        .map(|(name, arity)| (name, arity.parse()))
+    {
+        Some((name, Ok(arity))) if is_in_source(name) => {
+            Input::Exported(module_name(atom), name.to_owned(), arity)
+        }
+        _ => Input::Exports(module_name(atom)),
     }
 }
 

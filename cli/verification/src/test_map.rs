@@ -132,6 +132,7 @@ impl TestMap {
         trusts_warm: bool,
     ) -> BTreeMap<&'t str, Outdated<'_>> {
         let is_same = self.compared(now);
+        let changes = |inputs: &[u32]| inputs.iter().filter(|at| !is_same[**at as usize]).count();
         let why = |record: &TestRecord| Outdated {
             changed: record
                 .own
@@ -159,8 +160,10 @@ impl TestMap {
                         path.as_str(),
                         records
                             .iter()
+                            .min_by_key(|record| {
+                                [&record.shared, &record.own].map(|inputs| changes(inputs))
+                            })
                             .map(why)
-                            .min_by_key(|why| (why.shared.is_some(), why.changed.len()))
                             .unwrap_or_default(),
                     )
                 })

@@ -153,3 +153,31 @@ fn an_old_failure_runs_again_only_when_its_file_is_affected() {
     assert_eq!((tests.files.ran, tests.failing_before.len()), (0, 1));
     check(&verify("@rate 7", "@rate 8"), "failed", "newly failing (1)");
 }
+
+#[test]
+fn a_servers_state_ties_together_only_the_files_that_talk_to_it() {
+    let tests = [
+        ("gives", "GenServer.call(Server, Shop.other())"),
+        (
+            "takes",
+            "Task.await(Task.async(fn -> GenServer.call(Server, nil) end))",
+        ),
+        ("plain", "Shop.rate()"),
+    ];
+    let project = shop(None, &tests);
+    project.put("lib/server.ex", "defmodule Server do\ndef init(nil), do: {:ok, nil}\ndef handle_call(new, _, old), do: {:reply, {:reply1, old}, new || old}\nend\n");
+    project.put(
+        "test/test_helper.exs",
+        "GenServer.start_link(Server, nil, name: Server)\nExUnit.start()",
+    );
+    for (name, _) in tests {
+        make_async(&project, name);
+    }
+    change(&project, LIB, "unused1", "unused2");
+    assert_eq!(
+        change(&project, "lib/server.ex", "reply1", "reply2").1,
+        "gives plain takes"
+    );
+    assert_eq!(change(&project, LIB, "@rate 7", "@rate 8").1, "plain");
+    assert_eq!(change(&project, LIB, "other1", "other2").1, "gives takes");
+}

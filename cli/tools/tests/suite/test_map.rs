@@ -178,6 +178,7 @@ fn check_selection(project: &Project) {
         (lib, "cached1", "cached2", "cache_a cache_b"),
         (lib, "inlined1", "inlined2", "inlined"),
         (lib, "default1", "default2", "struct"),
+        (lib, "# callback", "def unasked, do: :ok\n# callback", ""),
         (lib, "# callback", "def init, do: :ok", "optional"),
         (lib, "# more", "defmodule Plugin, do: nil\n# more", "plugin"),
         (lib, "doc1", "doc2", "doc"),

@@ -18,6 +18,24 @@ defmodule Aiex.CallCounters do
     %{session: session, hot: %{}, alive: MapSet.new(Process.list())}
   end
 
+  # The calling process also gets the messages to these servers, each with its sender.
+  def watch_senders(counters, servers) do
+    :trace.recv(
+      counters.session,
+      [{[:_, :"$1", :_], [{:is_pid, :"$1"}], [{:message, :"$1"}]}],
+      []
+    )
+
+    Enum.filter(servers, fn server ->
+      try do
+        :trace.process(counters.session, server, true, [:receive])
+      rescue
+        # it has just ended
+        ArgumentError -> false
+      end
+    end)
+  end
+
   # `Process.list/0` takes milliseconds: it walks a table with a million places.
   def spawned(counters, pid), do: %{counters | alive: MapSet.put(counters.alive, pid)}
 

@@ -30,6 +30,9 @@ defmodule Aiex.KeptState do
     Map.new(servers ++ terms ++ settings ++ Enum.flat_map(:ets.all(), &table/1))
   end
 
+  def servers(stores),
+    do: for({{store, pid}, _} <- stores, store == Agent and is_pid(pid), do: pid)
+
   def changed(before, now) do
     for {{store, _} = key, value} <- now,
         Map.fetch(before, key) !== {:ok, value},

@@ -36,6 +36,8 @@ defmodule Aiex.Lookups do
   defp event(:undefined, [module, name, arguments]),
     do: {:undefined, {module, name, length(arguments)}}
 
+  defp event(:exports, [module, name, arity]), do: {:exports, {module, name, arity}}
+
   defp event(:file, [path, modes]) when is_list(modes) do
     only_writes? = :read not in modes and (:write in modes or :append in modes)
     {:file, unless(:ram in modes or only_writes?, do: path)}
@@ -51,8 +53,11 @@ defmodule Aiex.Lookups do
 
   defp asked({:replaced, _module}, _own), do: []
 
-  defp asked({:undefined, {module, name, arity}}, own),
-    do: if(function_exported?(module, name, arity), do: [], else: asked({:exports, module}, own))
+  defp asked({:undefined, {module, name, arity} = call}, own),
+    do: if(function_exported?(module, name, arity), do: [], else: asked({:exports, call}, own))
+
+  defp asked({:exports, {module, name, arity}}, own) when is_atom(name) and is_integer(arity),
+    do: for(fields <- asked({:exports, module}, own), do: fields ++ ["#{name}/#{arity}"])
 
   # What another program reads is not seen. OTP's own read nothing of the project.
   defp asked({:program, {how, command}}, _own) when how in [:spawn, :spawn_executable] do

@@ -7,7 +7,7 @@
 defmodule Aiex.ProcessOwners do
   @moduledoc false
 
-  defstruct spans: %{}, spawns: %{}, exits: %{}
+  defstruct spans: %{}, spawns: %{}, exits: %{}, senders: %{}
 
   def open(owners, pid, part, time) do
     span = %{part: part, from: time, to: :never}
@@ -42,6 +42,40 @@ defmodule Aiex.ProcessOwners do
       {[], {_parent, born}} -> during(owners, born, died(owners, pid))
       {[], nil} -> parts(owners)
     end
+  end
+
+  def watch(owners, servers), do: %{owners | senders: Map.from_keys(servers, MapSet.new())}
+
+  def received(owners, server, sender, message) do
+    request? = match?({:"$gen_call", _, _}, message) or match?({:"$gen_cast", _}, message)
+
+    if is_map_key(owners.senders, server),
+      do: update_in(owners.senders[server], &MapSet.put(&1, {sender, request?})),
+      else: owners
+  end
+
+  # The parts that sent something to a watched server, also through others; `nil` for any other process.
+  def clients(owners, pid) when is_map_key(owners.senders, pid),
+    do: :lists.usort(clients(owners, [pid], MapSet.new([pid])))
+
+  def clients(_owners, _pid), do: nil
+
+  defp clients(_owners, [], _visited), do: []
+
+  defp clients(owners, [server | waiting], visited) do
+    {relays, others} =
+      Enum.split_with(owners.senders[server], &is_map_key(owners.senders, elem(&1, 0)))
+
+    relays = for {pid, _} <- relays, pid not in visited, uniq: true, do: pid
+
+    # a process from before the run, such as a pool or the code server, mostly answers
+    direct =
+      for {pid, request?} <- others,
+          request? or is_map_key(owners.spawns, pid) or is_map_key(owners.spans, pid),
+          part <- parts(owners, pid),
+          do: part
+
+    direct ++ clients(owners, relays ++ waiting, Enum.into(relays, visited))
   end
 
   defp inherited(owners, pid) do

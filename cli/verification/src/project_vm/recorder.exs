@@ -135,7 +135,13 @@ defmodule Aiex.Recorder do
       if by_process?,
         do: CallCounters.start(for {module, origin} <- state.own, is_atom(origin), do: module)
 
-    %{state | counters: counters, concurrent?: true}
+    servers =
+      if counters,
+        do: CallCounters.watch_senders(counters, KeptState.servers(state.stores)),
+        else: []
+
+    owners = ProcessOwners.watch(state.owners, servers)
+    %{state | counters: counters, owners: owners, concurrent?: true}
   end
 
   # Other files may call a module that a test file defines.
@@ -188,6 +194,9 @@ defmodule Aiex.Recorder do
 
   defp observe({:trace_ts, pid, :exit, _, time}, %{counters: %{}} = state),
     do: %{state | owners: ProcessOwners.exited(state.owners, pid, time)}
+
+  defp observe({:trace_ts, server, :receive, message, sender, _}, %{counters: %{}} = state),
+    do: %{state | owners: ProcessOwners.received(state.owners, server, sender, message)}
 
   defp observe(_other, state), do: state
 
@@ -270,11 +279,27 @@ defmodule Aiex.Recorder do
     pids = for {_, pids} <- used, pid <- pids, uniq: true, do: pid
     parts_of = Map.new(pids, &{&1, with([] <- ProcessOwners.parts(owners, &1), do: all)})
 
+    clients =
+      for pid <- pids, parts = ProcessOwners.clients(owners, pid), into: %{}, do: {pid, parts}
+
     for {fields, pids} <- used,
+        {fields, receivers} <- shares(fields, pids, {all, parts_of, clients}),
         line = Enum.join(fields, "\t") <> "\n",
-        part <- if(pids == [], do: all, else: Enum.uniq(Enum.flat_map(pids, &parts_of[&1]))),
+        part <- receivers,
         reduce: Map.from_keys(all, []),
         do: (parts -> Map.update!(parts, part, &[line | &1]))
+  end
+
+  defp shares(fields, [], {all, _parts_of, _clients}), do: [{fields, all}]
+
+  # What a shared server ran is `beside` the parts that sent it nothing.
+  defp shares([kind | rest] = fields, pids, {all, parts_of, clients}) do
+    if kind == :ran and Enum.any?(pids, &is_map_key(clients, &1)) do
+      users = Enum.uniq(Enum.flat_map(pids, &(clients[&1] || parts_of[&1])))
+      [{fields, users}, {[:beside | rest], all -- users}]
+    else
+      [{fields, Enum.uniq(Enum.flat_map(pids, &parts_of[&1]))}]
+    end
   end
 
   defp asked(state) do

@@ -333,10 +333,15 @@ impl ProjectTests {
         let old = self.old_failures.len();
         let words = self.words.join(" ");
         let left_out = counted(self.left_out, "file");
+        let run = if self.files.deferred > 0 {
+            "have to run"
+        } else {
+            "run"
+        };
         let remarks = [
             self.why_all
                 .as_ref()
-                .map(|why| format!("all files run: {why}")),
+                .map(|why| format!("all files {run}: {why}")),
             (!words.is_empty()).then(|| format!("this verdict is only about: mix test {words}")),
             (self.left_out > 0)
                 .then(|| format!("not the whole suite: mix test left out {left_out}")),
