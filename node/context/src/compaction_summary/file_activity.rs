@@ -118,6 +118,10 @@ impl Work {
         if let Some(verdict) = verdict(output, failed_step).filter(|_| is_check) {
             self.checked = verdict;
         }
+        // also one that failed in the end
+        if name == RunCommand::NAME {
+            self.written_by_command(output);
+        }
         if is_error {
             return;
         }
@@ -155,6 +159,19 @@ impl Work {
             } else if let Some(file) = self.files.last_mut().filter(|_| in_file) {
                 file.heads.change(line);
             }
+        }
+    }
+
+    /// Below how it ended stand lines such as `[write lib/a.ex]`. They have no diff, so the known functions are outdated.
+    fn written_by_command(&mut self, output: &str) {
+        let marks = output
+            .lines()
+            .skip(1)
+            .map_while(|line| line.strip_prefix('[')?.strip_suffix(']')?.split_once(' '));
+        for (_, path) in marks.filter(|(verb, _)| ["create", "write", "delete"].contains(verb)) {
+            let file = self.touched(path);
+            file.is_changed = true;
+            file.heads = Heads::default();
         }
     }
 

@@ -108,3 +108,18 @@ fn what_is_kept_has_a_bound_and_holds_the_first_and_the_newest_words() {
         assert!(kept.contains(wanted), "{wanted}");
     }
 }
+
+#[test]
+fn files_that_a_command_wrote_are_changed_ones() {
+    let read = "lib/a.ex lines 1-1 of 1 hash 0123456789ab\n  def old(a), do: a\n";
+    let ran = "exit 1 after 9 ms\n[write lib/a.ex]\n[create b.exs]\nprinted\n[write c.ex]\n";
+    let messages = [
+        called("read_file", "lib/a.ex", read, false),
+        called("run_command", "", ran, true),
+    ];
+    let summed_up = summed_up(&messages.concat(), 1_000);
+    assert!(
+        summed_up.ends_with("\nChanged: b.exs, lib/a.ex"),
+        "{summed_up}"
+    );
+}
