@@ -77,7 +77,9 @@ impl Executor {
             .iter()
             .filter(|it| Path::new(it.as_str()).ends_with(application));
         let is_current = |path: &WorkspacePath| {
-            modified(&self.config.project_root.join(path.as_str())) < compiled_at
+            // an unpacked file may have any time of modification, but not any of status change
+            let status = self.config.project_root.join(path.as_str()).metadata();
+            status.ok().map(|status| status.ctime().max(status.mtime())) < compiled_at
                 || sources.get(path.as_str()).is_some_and(|it| texts.has(it))
         };
         let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
