@@ -2,12 +2,17 @@
 
 use super::styled::{self, faint, strong};
 use super::{diff_view, markdown};
+use crate::present::plan::one_line;
+use aiex_executor::ToolUse;
 use aiex_executor::hunks::DiffHunk;
+use aiex_tool_calls::{Tool, headline};
 use ratatui::style::Color;
 use ratatui::text::{Line, Span};
 
 /// Lines of one block that are shown while details are hidden.
 const FOLDED_LINES: usize = 20;
+/// More, as from a rename or a formatter, are folded together.
+const HUNKS_APART_MAX: usize = 20;
 
 /// All that the lines of a block depend on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,6 +42,8 @@ pub(super) enum ChatBlock {
     },
     Call {
         heading: String,
+        /// All of a command that the heading cuts short.
+        command: String,
         hunks: Vec<DiffHunk>,
         /// Stands for the output until that is unfolded.
         excerpt: String,
@@ -85,6 +92,7 @@ impl ChatBlock {
             .concat(),
             Self::Call {
                 heading,
+                command,
                 hunks,
                 excerpt,
                 output,
@@ -95,11 +103,16 @@ impl ChatBlock {
                 } else {
                     excerpt
                 };
+                // each by itself, or the fold would hide whole files
+                let files = hunks
+                    .chunk_by(|one, next| one.path == next.path || hunks.len() > HUNKS_APART_MAX);
+                let diffs = files.flat_map(|file| folded(diff_view::lines(file, options)));
                 let [heading, output, verdict] =
                     [heading, output, verdict].map(|text| styled::themed(text, width));
                 [
                     heading,
-                    folded(diff_view::lines(hunks, options)),
+                    folded(styled::themed(command, width)),
+                    diffs.collect(),
                     output,
                     folded(verdict),
                 ]
@@ -109,6 +122,18 @@ impl ChatBlock {
         lines.push(Line::default());
         lines
     }
+}
+
+/// The lines of a command that its headline cuts short. In auto mode, no question has shown them.
+pub(super) fn long_command(call: &ToolUse) -> Option<String> {
+    let Ok(Tool::RunCommand(command)) = Tool::parse(&call.name, &call.arguments) else {
+        return None;
+    };
+    let words = command.argv.join(" ");
+    let lines = words.lines().map(|line| format!("  │ {}", one_line(line)));
+    headline(&call.name, &call.arguments)
+        .ends_with('…')
+        .then(|| Vec::from_iter(lines).join("\n"))
 }
 
 fn asked(text: &str, by: &str, width: usize) -> Vec<Line<'static>> {

@@ -1,6 +1,6 @@
 //! What was said and done in a session, as blocks. Only those on the screen are laid out, so its length costs nothing.
 
-use super::blocks::{ChatBlock, LayoutOptions};
+use super::blocks::{ChatBlock, LayoutOptions, long_command};
 use super::markdown;
 use crate::output::printable;
 use crate::present::{plan, team_events, transcript};
@@ -311,6 +311,11 @@ impl Conversation {
             .calls
             .get(call_id)
             .is_some_and(|call| call.name == aiex_tool_calls::RunCommand::NAME);
+        let command = self
+            .calls
+            .get(call_id)
+            .and_then(long_command)
+            .unwrap_or_default();
         let Some(lines) = step_lines(event, self.calls.remove(call_id).as_ref(), false, THEME)
         else {
             return;
@@ -328,6 +333,7 @@ impl Conversation {
         };
         self.add(ChatBlock::Call {
             heading: lines.heading,
+            command,
             excerpt: lines.excerpt.join("\n"),
             verdict: lines.rest.join("\n"),
             hunks: hunks(&Vec::from_iter(texts)),

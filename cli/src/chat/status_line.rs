@@ -110,7 +110,7 @@ impl Chat {
         self.wants_attention |=
             !works && self.busy_since.is_some_and(|it| it.elapsed() > LONG_TURN);
         self.busy_since = works.then(|| self.busy_since.unwrap_or_else(Instant::now));
-        let left = cut(&plain(&self.going_on().replace('\n', " ")), width);
+        let left = cut(&plain(&self.going_on(width).replace('\n', " ")), width);
         let room = width - left.width().min(width);
         let items = self
             .settings
@@ -129,7 +129,7 @@ impl Chat {
         )
     }
 
-    fn going_on(&self) -> String {
+    fn going_on(&self, width: usize) -> String {
         let has_tools = self.request(|it| *it == Purpose::Turn).is_some();
         let unattended = self
             .facts
@@ -166,7 +166,13 @@ impl Chat {
                 } else {
                     ""
                 };
-                format!("{} s · {doing}{stop}", since.elapsed().as_secs())
+                let doing = format!(
+                    "{} s · {}",
+                    since.elapsed().as_secs(),
+                    plain(&doing.replace('\n', " "))
+                );
+                // a long command must leave room for the key that stops it
+                cut(&doing, width.saturating_sub(stop.width())) + stop
             }
             _ if awaited > 0 => format!("{awaited} to approve · /list approvals"),
             _ if self.facts.is_on_worker && self.facts.drives() => {

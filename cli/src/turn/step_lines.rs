@@ -171,7 +171,8 @@ fn for_the_person(used: &ToolUse, output: &str) -> String {
     }
     let is_told =
         match &*used.name {
-            RunSubtask::NAME | aiex_tool_calls::Evaluate::NAME => return output.to_owned(),
+            RunSubtask::NAME => return output.to_owned(),
+            aiex_tool_calls::Evaluate::NAME => return without_statements(output),
             aiex_tool_calls::EditFiles::NAME => {
                 return Vec::from_iter(
                     output
@@ -197,6 +198,16 @@ fn for_the_person(used: &ToolUse, output: &str) -> String {
         .filter(|_| is_told)
         .unwrap_or_default()
         .to_owned()
+}
+
+/// An evaluation's SQL would push its value off the screen, so only its count stays.
+fn without_statements(output: &str) -> String {
+    let Some((value, rest)) = output.rsplit_once("\n\nSQL statements (") else {
+        return output.to_owned();
+    };
+    let count = rest.split_once(')').map_or("", |(count, _)| count);
+    let logs = rest.find("\nlogs (").map_or("", |at| &rest[at..]);
+    format!("{value}\nSQL statements: {count}{logs}")
 }
 
 /// Of a command, without the line that says how it ended. Its end has the count of failures, or what was pushed.
@@ -250,6 +261,15 @@ fn changed(changes: &[FileChange], theme: Theme) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_evaluation_shows_its_value_and_logs_and_counts_its_sql() {
+        let output = "[200]\n\nSQL statements (3):\n2× SELECT 1\n1× SELECT 2\n\nlogs (1):\n1× slow";
+        assert_eq!(
+            without_statements(output),
+            "[200]\nSQL statements: 3\nlogs (1):\n1× slow"
+        );
+    }
 
     #[test]
     fn overwritten_files_that_are_not_named_are_counted() {

@@ -353,7 +353,7 @@ impl<'a> View<'a> {
     pub(crate) fn cancelling(&mut self) {
         self.output.release();
         self.output
-            .note("cancelling the turn; press Ctrl-C again to quit immediately");
+            .note("cancelling the turn; Ctrl-C now quits immediately");
     }
 
     /// Tells of a change that a program of before did not come to verify.

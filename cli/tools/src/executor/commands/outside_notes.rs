@@ -170,6 +170,9 @@ impl<'n> OutsideNotes<'n> {
     }
 
     fn of_push(&mut self, setup: &GitSetup, arguments: &[String]) {
+        if self.tools.has_unchecked_work() {
+            self.say("The session's changes have not passed a whole check yet; one runs when the turn ends.");
+        }
         let unrestricted = self.tools.under(&Default::default());
         let git = unrestricted.git();
         let planned = git.personal_git().and_then(|mut personal| {

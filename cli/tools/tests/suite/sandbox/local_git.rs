@@ -225,3 +225,13 @@ fn the_question_about_a_push_names_its_address_its_commits_and_what_is_lost() {
         "Second"
     );
 }
+
+#[test]
+fn the_question_about_a_push_says_that_the_work_is_unchecked() {
+    let project = with_origin(repository()).in_session();
+    project.put("mix.exs", "");
+    let is_warned = || notes(&project, "git push").contains("have not passed a whole check");
+    assert!(!is_warned());
+    project.run("run_command", json!({"argv": ["touch", "new.ex"]}));
+    assert!(is_warned());
+}
