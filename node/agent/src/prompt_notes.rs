@@ -31,6 +31,8 @@ pub(crate) fn mark_repeats(messages: &mut [Message]) {
                 name,
                 arguments,
             } => drop(calls.insert(id.as_str(), (name.as_str(), arguments.as_str()))),
+            ContentBlock::ToolResult { output, .. }
+                if output == aiex_context::JOINED_EDIT_ANSWER => {}
             ContentBlock::ToolResult { id, output, .. } => match calls.remove(id.as_str()) {
                 Some(call) if answers.get(&call) == Some(&output.as_str()) => {
                     output.push_str(REPEATED);

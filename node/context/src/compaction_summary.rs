@@ -10,9 +10,10 @@ mod function_heads;
 use crate::tokens::Tokenizer;
 use aiex_session::Role;
 pub use earlier::Earlier;
+pub use file_activity::JOINED_EDIT_ANSWER;
 use file_activity::Work;
 
-const HEAD: &str = "What happened before in this session, in short. It still counts; read files again before you rely on them. The next request's files and Git state may be older than this.";
+const HEAD: &str = "What happened before in this session, in short. It still counts; read files again before you rely on them. Any files or Git state with the next request may be older than this.";
 /// Most tokens of what the person and of what the model said, tried in this order until all fits: a rule may stand in any
 /// sentence of the person, so those are cut last.
 const SAID_TOKENS_MAX: [(u32, u32); 13] = [

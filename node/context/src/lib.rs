@@ -31,7 +31,7 @@ pub use assemble::{
     AssembleInput, Assembled, Budget, Item, ItemKind, Rules, asked_compaction, assemble, begins,
     due_compaction, fitted_rules, prepare_compaction, whole_tokens,
 };
-pub use compaction_summary::Earlier;
+pub use compaction_summary::{Earlier, JOINED_EDIT_ANSWER};
 pub use content_store::{ContentHash, FILE_BYTES_MAX, FileSealer};
 pub use error::Error;
 pub use file_excerpt::FileView;

@@ -14,10 +14,20 @@ pub(super) struct HeadWatch {
 impl HeadWatch {
     /// Gives what the person is told. The session's own commits are no news.
     pub(super) fn look(&mut self, now: Head, is_committing: bool) -> Option<String> {
-        let before = self
-            .head
-            .replace(now.clone())
-            .filter(|it| *it != now && !is_committing)?;
+        let before = self.head.replace(now.clone()).filter(|it| *it != now)?;
+        if is_committing {
+            // a summary keeps this line, and not the command
+            if let Some(branch) = now
+                .branch
+                .filter(|branch| before.branch.as_ref() != Some(branch))
+            {
+                self.untold = Some(format!(
+                    "Git's HEAD moved to the branch {}",
+                    branch.escape_debug()
+                ));
+            }
+            return None;
+        }
         let told = format!("Git's HEAD moved during this turn, from {before} to {now}");
         if before.branch != now.branch || now.branch.is_none() {
             self.refusal = Some(format!(

@@ -6,13 +6,11 @@ use super::SessionActor;
 use super::append_events::Staged;
 use super::steps::not_run;
 use crate::error::Error;
+use aiex_context::JOINED_EDIT_ANSWER;
 use aiex_contract::{JOINED_EDIT, JOINED_EDITS_TERM};
 use aiex_policy::{Deed, PolicyDecision};
 use aiex_session::{Command, ToolCallIntent};
 use aiex_tool_calls::EditFiles;
-
-const SEE_LAST: &str =
-    "Part of one change with the edits after it; the last one's result is that of all.";
 
 impl SessionActor {
     pub(super) fn stage_edits(
@@ -30,7 +28,7 @@ impl SessionActor {
                 ..last
             };
             for call in std::mem::replace(&mut calls, vec![whole]) {
-                let answer = not_run(call.call_id.clone(), "ok", SEE_LAST.to_owned());
+                let answer = not_run(call.call_id.clone(), "ok", JOINED_EDIT_ANSWER.to_owned());
                 let calls = vec![ToolCallIntent {
                     name: JOINED_EDIT.to_owned(),
                     arguments: "{}".to_owned(),

@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::HashMap;
 
+/// The result of each joined edit but the last. It does not say whether that edit was made.
+pub const JOINED_EDIT_ANSWER: &str =
+    "Part of one change with the edits after it; the last one's result is that of all.";
 /// What the text of a file begins with where it stands with a request.
 const SHOWN: &str = "<file path=\"";
 /// Stands in a file of which only parts are shown.
@@ -30,6 +33,9 @@ pub(super) struct Work {
     /// The model's last list of steps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     steps: Vec<String>,
+    /// The last word on a move of Git's `HEAD`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    head: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,6 +124,13 @@ impl Work {
         if let Some(verdict) = verdict(output, failed_step).filter(|_| is_check) {
             self.checked = verdict;
         }
+        let moved = output
+            .lines()
+            .next_back()
+            .and_then(|line| line.strip_prefix("[Git's ")?.strip_suffix(']'));
+        if let Some(moved) = moved.filter(|moved| moved.starts_with("HEAD moved ")) {
+            self.head = Some(format!("{moved:.300}"));
+        }
         // also one that failed in the end
         if name == RunCommand::NAME {
             self.written_by_command(output);
@@ -128,8 +141,10 @@ impl Work {
         if let Some(steps) = UpdateSteps::of_call(name, arguments) {
             self.steps = steps.iter().map(ToString::to_string).collect();
         }
+        // otherwise only the result's own lines say which files were written
+        let is_whole = output != JOINED_EDIT_ANSWER && !output.starts_with("not applied: ");
         for path in paths(arguments) {
-            self.touched(&path).is_changed |= writes;
+            self.touched(&path).is_changed |= writes && is_whole;
         }
         if writes {
             self.written(output);
@@ -203,6 +218,13 @@ impl Work {
             "",
             &mut left,
         );
+        state.push_str(&list(
+            tokenizer,
+            "\nGit: ",
+            self.head.as_deref().into_iter(),
+            "",
+            &mut left,
+        ));
         let steps = self.steps.iter().map(String::as_str);
         state.push_str(&list(tokenizer, "\nSteps: ", steps, "; ", &mut left));
         for (label, is_changed) in [("\nChanged: ", true), ("\nLooked at: ", false)] {

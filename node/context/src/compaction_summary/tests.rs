@@ -123,3 +123,25 @@ fn files_that_a_command_wrote_are_changed_ones() {
         "{summed_up}"
     );
 }
+
+#[test]
+fn the_branch_is_kept_and_a_refused_edit_is_no_change() {
+    let switched = "exit 0 after 9 ms\n\n[Git's HEAD moved to the branch fees]\n";
+    let messages = [
+        called("run_command", "", switched, true),
+        called("edit_file", "made.ex", JOINED_EDIT_ANSWER, false),
+        called("edit_file", "refused.ex", JOINED_EDIT_ANSWER, false),
+        called(
+            "edit_file",
+            "last.ex",
+            "not applied: two edits\nhash 0123456789ab made.ex\n",
+            false,
+        ),
+    ];
+    let state =
+        "\nGit: HEAD moved to the branch fees\nChanged: made.ex\nLooked at: last.ex, refused.ex";
+    assert_eq!(
+        summed_up(&messages.concat(), 1_000).strip_prefix(HEAD),
+        Some(state)
+    );
+}
