@@ -8,6 +8,7 @@ use aiex_tool_calls::{Effect, Tool, content_hash, edit::unified_diff};
 use super::{
     Executor,
     commands::{MixFormatter, is_repeatable},
+    guards::GuardNotes,
     outcome_builder::OutcomeBuilder,
     plan_writes::{PlannedFile, RefactoringNotes, WritePlan},
 };
@@ -117,6 +118,18 @@ impl PreparedCall {
     }
 }
 
+/// True for joined edits of one file each. An `edit_files` promises all of its files or none.
+fn is_divisible(call: &ToolCall) -> bool {
+    let Ok(Tool::EditFiles(joined)) = Tool::of(call) else {
+        return false;
+    };
+    !joined.calls.is_empty()
+        && !joined
+            .calls
+            .iter()
+            .any(|part| matches!(part, Tool::EditFiles(_)))
+}
+
 /// Describes changes, each given as a path with the text before and after.
 pub fn planned_changes<'t>(
     changes: impl Iterator<Item = (&'t str, Option<&'t str>, Option<&'t str>)>,
@@ -160,12 +173,7 @@ impl Executor {
                 .prepared_past_ask_list(call, &mut trail)
         });
         let prepared = prepared.and_then(|prepared| {
-            let notes = executor.pass_guards(
-                call,
-                &prepared.changes(),
-                Some(&prepared.effect),
-                &mut trail,
-            )?;
+            let (prepared, notes) = executor.guarded_plan(call, prepared, &mut trail)?;
             Ok(PreparedCall {
                 cautions: if notes.cautions.is_empty() {
                     prepared.cautions.clone()
@@ -178,6 +186,46 @@ impl Executor {
             })
         });
         prepared.map_err(|error| Box::new(OutcomeBuilder::error(&error, trail)))
+    }
+
+    /// Of a reply's joined edits, a guard stops only those that it objects to, as if they had come one by one.
+    fn guarded_plan(
+        &self,
+        call: &ToolCall,
+        prepared: PreparedCall,
+        trail: &mut AccessLog,
+    ) -> Result<(PreparedCall, GuardNotes)> {
+        let mut pass =
+            |changes: &[FileChange]| self.pass_guards(call, changes, Some(&prepared.effect), trail);
+        let mut changes = prepared.changes();
+        let refusal = match pass(&changes) {
+            Ok(notes) => return Ok((prepared, notes)),
+            Err(refusal @ Error::Blocked { .. }) if changes.len() > 1 && is_divisible(call) => {
+                refusal
+            }
+            Err(error) => return Err(error),
+        };
+        let mut not_applied = String::new();
+        changes.retain(|change| {
+            let Err(error) = pass(std::slice::from_ref(change)) else {
+                return true;
+            };
+            not_applied += &format!(
+                "{}the edit of {}: {error}\nhint: {}\n",
+                aiex_contract::NOT_APPLIED,
+                change.path,
+                error.hint()
+            );
+            false
+        });
+        // a hook that has changed its mind is held to its objection
+        if changes.is_empty() || not_applied.is_empty() {
+            return Err(refusal);
+        }
+        let notes = pass(&changes)?;
+        let mut rest = prepared.reduced_to(changes);
+        rest.not_applied += &not_applied;
+        Ok((rest, notes))
     }
 
     /// Carries out a call as it was prepared. `None`, and nothing was done, when a file is no longer as it was then.

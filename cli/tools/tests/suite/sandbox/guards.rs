@@ -104,7 +104,7 @@ fn with_hook(script: &str, attendance: Attendance) -> Project {
         grants: vec![Grant::Hook(script.to_owned())],
         hooks: vec![Hook {
             event: HookEvent::PreToolUse,
-            matcher: "Bash".to_owned(),
+            matcher: "Bash|Write".to_owned(),
             script: script.to_owned(),
             timeout_ms: None,
             condition: None,
@@ -226,4 +226,28 @@ fn a_command_outside_is_shown_with_all_that_the_session_changed() {
         notes.contains("It may run what this session changed: $SCRATCH/a.sh, Makefile."),
         "{notes}"
     );
+}
+
+#[test]
+fn a_guard_stops_only_the_joined_edit_that_it_objects_to() {
+    let project = with_hook("! grep -q CHANGELOG || exit 2", Attendance::Asked);
+    let files = ["a.txt", "CHANGELOG", "b.txt"].map(|path| json!({"path": path, "content": "new"}));
+    assert!(
+        project
+            .prepare("edit_files", json!({"files": files}))
+            .is_err()
+    );
+    let calls = files.map(|file| json!(["write_file", file]));
+    let (call, prepared) = project
+        .prepare("edit_files", json!({"calls": calls}))
+        .unwrap();
+    let outcome = project.run_prepared(&call, prepared);
+    assert!(
+        outcome
+            .output
+            .starts_with("not applied: the edit of CHANGELOG"),
+        "{outcome:?}"
+    );
+    assert!(!project.path("CHANGELOG").exists());
+    assert_eq!(project.text("a.txt") + &project.text("b.txt"), "newnew");
 }
