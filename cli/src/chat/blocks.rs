@@ -55,16 +55,17 @@ pub(super) enum ChatBlock {
 impl ChatBlock {
     pub(super) fn lines(&self, options: LayoutOptions, you: &str) -> Vec<Line<'static>> {
         let width = options.width;
-        let folded = |mut lines: Vec<Line<'static>>| {
+        let folded_before = |mut lines: Vec<Line<'static>>, last: usize| {
             if !options.details && lines.len() > FOLDED_LINES + 1 {
-                // the end of an output says how it went
-                let hidden = FOLDED_LINES - 5..lines.len() - 4;
+                let hidden = FOLDED_LINES - 1 - last..lines.len() - last;
                 let more =
                     Line::styled(format!("  … {} more lines (Ctrl-O)", hidden.len()), faint());
                 lines.splice(hidden, [more]);
             }
             lines
         };
+        // the end of an output says how it went; a verdict has its first failure at the top
+        let folded = |lines| folded_before(lines, 4);
         let mut lines = match self {
             Self::Asked { text, by } => folded(asked(text, if by == you { "" } else { by }, width)),
             Self::Answer(text) => markdown::lines(text, width),
@@ -114,7 +115,7 @@ impl ChatBlock {
                     folded(styled::themed(command, width)),
                     diffs.collect(),
                     output,
-                    folded(verdict),
+                    folded_before(verdict, 0),
                 ]
                 .concat()
             }

@@ -3,7 +3,7 @@
 use super::blocks::{ChatBlock, LayoutOptions, long_command};
 use super::markdown;
 use crate::output::printable;
-use crate::present::{plan, team_events, transcript};
+use crate::present::{plan, team_events, transcript, verification_line::whole_ladder};
 use crate::theme::Theme;
 use crate::turn::{activity, step_lines};
 use aiex_contract::{ContentBlock, ErrorCode, Event, FileChange, Obstacle, TurnEnd, text_of};
@@ -331,11 +331,12 @@ impl Conversation {
         } else {
             String::new()
         };
+        let verdict = lines.verdict.map(|verdict| whole_ladder(&verdict, THEME));
         self.add(ChatBlock::Call {
             heading: lines.heading,
             command,
             excerpt: lines.excerpt.join("\n"),
-            verdict: lines.rest.join("\n"),
+            verdict: [lines.rest, Vec::from_iter(verdict)].concat().join("\n"),
             hunks: hunks(&Vec::from_iter(texts)),
             output,
         });

@@ -10,6 +10,15 @@ const DETAIL_LINES_SHOWN: usize = 15;
 
 /// `parse ✓  format ✓  compile ✗  tests skipped`, then the diagnostics of what failed, new warnings, and what was skipped and why.
 pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
+    ladder_within(verdict, DETAIL_LINES_SHOWN, theme)
+}
+
+/// The same with all details, for a screen that folds them itself.
+pub(crate) fn whole_ladder(verdict: &Verdict, theme: Theme) -> String {
+    ladder_within(verdict, usize::MAX, theme)
+}
+
+fn ladder_within(verdict: &Verdict, detail_lines_max: usize, theme: Theme) -> String {
     let step = |step: &aiex_contract::VerdictStep| match step.status {
         StepStatus::Passed if step.passed_with_warnings() => {
             theme.warning(&format!("{} !", step.name))
@@ -36,7 +45,7 @@ pub(crate) fn ladder(verdict: &Verdict, theme: Theme) -> String {
                 let limit = if step.may_have_findings() {
                     usize::MAX
                 } else {
-                    DETAIL_LINES_SHOWN + names
+                    detail_lines_max.saturating_add(names)
                 };
                 let shown = said.by_ref().take(limit);
                 lines.extend(shown.map(|line| format!("    {line}")));

@@ -6,7 +6,7 @@ use crate::present::failed_call::explained;
 use crate::present::plan::one_line;
 use crate::present::verification_line::ladder;
 use crate::theme::Theme;
-use aiex_contract::{Event, FileChange};
+use aiex_contract::{Event, FileChange, Verdict};
 use aiex_contract::{FileAccess, IGNORED_KEPT, NO_COPY_KEPT};
 use aiex_executor::ToolUse;
 use aiex_tool_calls::{Commit, RunCommand, RunSubtask, UpdateSteps, headline};
@@ -37,8 +37,9 @@ pub(crate) struct StepLines {
     pub(crate) heading: String,
     /// Of its output.
     pub(crate) excerpt: Vec<String>,
-    /// Diffs and the verdict.
+    /// Overwritten files and diffs.
     pub(crate) rest: Vec<String>,
+    pub(crate) verdict: Option<Verdict>,
 }
 
 /// The lines an event leaves behind on stderr.
@@ -49,9 +50,15 @@ pub(crate) fn step(
     theme: Theme,
 ) -> Option<String> {
     step_lines(event, used, with_diffs, theme).map(|lines| {
-        [vec![lines.heading], lines.excerpt, lines.rest]
-            .concat()
-            .join("\n")
+        let verdict = lines.verdict.map(|verdict| ladder(&verdict, theme));
+        [
+            vec![lines.heading],
+            lines.excerpt,
+            lines.rest,
+            Vec::from_iter(verdict),
+        ]
+        .concat()
+        .join("\n")
     })
 }
 
@@ -114,16 +121,11 @@ pub(crate) fn step_lines(
             if with_diffs {
                 lines.extend(changes.iter().filter_map(|change| file_diff(change, theme)));
             }
-            lines.extend(
-                verdict
-                    .as_ref()
-                    .filter(|it| it.applies())
-                    .map(|verdict| ladder(verdict, theme)),
-            );
             Some(StepLines {
                 heading,
                 excerpt: indented(&text, theme),
                 rest: lines,
+                verdict: verdict.clone().filter(Verdict::applies),
             })
         }
         _ => None,

@@ -72,6 +72,7 @@ pub(crate) struct Finished {
     pub(crate) exit: Option<i32>,
     pub(crate) signal: Option<i32>,
     pub(crate) timed_out: bool,
+    pub(crate) was_cancelled: bool,
     /// Both already without control sequences, and bounded.
     pub(crate) stdout: String,
     pub(crate) stderr: String,
@@ -109,6 +110,7 @@ impl Finished {
     /// How it ended, in words.
     pub(crate) fn end(&self) -> String {
         match (self.timed_out, self.exit) {
+            _ if self.was_cancelled => format!("cancelled after {} ms", self.duration_ms),
             (true, _) => format!("stopped at the time limit after {} ms", self.duration_ms),
             (false, Some(code)) => format!("exit {code} after {} ms", self.duration_ms),
             (false, None) => format!("ended by a signal after {} ms", self.duration_ms),

@@ -176,8 +176,10 @@ pub(super) fn run(
         duration_ms: stopwatch.elapsed_ms(),
         accesses: Vec::new(),
         broke_rules: false,
+        was_cancelled: false,
     };
     if cancelled.is_wanted() && !finished.succeeded() {
+        finished.was_cancelled = true;
         finished.remark("it was cancelled; above is what it had printed");
     }
     if let Some(limit) = watchdog.passed {

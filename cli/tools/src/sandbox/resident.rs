@@ -210,6 +210,7 @@ impl Conversation {
                 .flat_map(Services::take_records)
                 .collect(),
             broke_rules: false,
+            was_cancelled: false,
         };
         if let Some(limit) = &self.watchdog.passed {
             finished.exit = None;

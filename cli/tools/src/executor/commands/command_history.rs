@@ -57,7 +57,7 @@ impl<'h> CommandHistory<'h> {
             .map(|settled| settled.unwrap_or_else(|failure| vec![failure]))
             .unwrap_or_default();
         remarks.extend(self.remark.map(str::to_owned));
-        let has_failed = !finished.succeeded() && self.remark.is_none();
+        let has_failed = !finished.succeeded() && !finished.was_cancelled && self.remark.is_none();
         remarks.extend(self.tools.remarks_on_hidden(&self.line, has_failed));
         remarks.iter().for_each(|remark| finished.remark(remark));
         Ok(finished)

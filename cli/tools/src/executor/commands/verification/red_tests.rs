@@ -101,12 +101,12 @@ pub(super) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> Strin
             .filter_map(|it| output.find(it))
             .min();
         let rest = &output[begins.or_else(|| output.rfind(SUITE_BEGINS)).unwrap_or(0)..];
-        rest.split("\nFinished in ")
+        let rest = rest
+            .split("\nFinished in ")
             .next()
             .filter(|_| begins.is_some())
-            .unwrap_or(rest)
-            .trim_matches('\n')
-            .to_owned()
+            .unwrap_or(rest);
+        without_progress(rest)
     } else {
         let counted = tests.counted().take(NAMES_MAX).filter_map(|label| {
             failures
@@ -120,6 +120,19 @@ pub(super) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> Strin
     clip(text, DETAILS_BYTES_MAX)
 }
 
+/// Without the lines that have only the dots of passing tests, and with no two empty lines in a row.
+fn without_progress(output: &str) -> String {
+    let mut lines = Vec::from_iter(output.lines().map(|line| {
+        if line.trim_matches('.').is_empty() {
+            ""
+        } else {
+            line
+        }
+    }));
+    lines.dedup_by(|one, other| one.is_empty() && other.is_empty());
+    lines.join("\n").trim_matches('\n').to_owned()
+}
+
 /// The last lines before the first failure, such as those of `IO.inspect`.
 pub(super) fn printed(output: &str) -> Option<String> {
     let (before, _) = output.split_once("\n  1) ")?;
@@ -129,9 +142,18 @@ pub(super) fn printed(output: &str) -> Option<String> {
         .take_while(|line| !line.starts_with(SUITE_BEGINS));
     let lines = lines
         .map(|line| line.trim_start_matches('.'))
-        .filter(|line| !line.is_empty());
+        .filter(|line| !line.is_empty() && !line.starts_with("Excluding tags: "));
     let mut lines = Vec::from_iter(lines.take(PRINTED_LINES_MAX));
     lines.reverse();
     let text = clip(lines.join("\n"), PRINTED_BYTES_MAX);
     (!text.is_empty()).then(|| format!("printed before the first failure:\n{text}"))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn dots_do_not_push_an_error_out_of_sight() {
+        let output = "..\n\n.\nerror: no\n  ...\n\n....\n\nhint\n.\n";
+        assert_eq!(super::without_progress(output), "error: no\n  ...\n\nhint");
+    }
 }

@@ -177,7 +177,7 @@ impl TestsSummary {
         let first = self.withheld.first()?;
         let names = Vec::from_iter(self.withheld.iter().map(String::as_str)).join(", ");
         Some(format!(
-            "read by the project, and not passed from your shell: {names} (aiex create grant variable {first})"
+            "read by the project, and not passed from your shell: {names} (if a test needs it: aiex create grant variable {first})"
         ))
     }
 
