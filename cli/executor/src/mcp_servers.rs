@@ -190,6 +190,7 @@ impl Connections {
             place.links.end(place, &server.transport);
             return Some(tool_host::denied(&reason));
         }
+        place.links.obey(restrictions);
         let called = || {
             let arguments = if call.arguments.trim().is_empty() {
                 "{}"

@@ -324,8 +324,9 @@ fn a_long_command_hides_neither_its_end_nor_esc_nor_a_changed_file() {
     chat.logs(2, json!({"type": "tool_call_intended", "turn": 1, "call_id": "c", "name": "run_command", "arguments": arguments}));
     chat.conversation.doing(&"true; ".repeat(30));
     assert!(chat.picture(80, 24).contains("Esc stops"));
-    let changes = ["a.ex", "b.ex", "c.ex"]
-        .map(|path| json!({"path": path, "before": null, "after": {"inline": "line\n".repeat(30)}}));
+    let changes = ["a.ex", "b.ex", "c.ex"].map(
+        |path| json!({"path": path, "before": null, "after": {"inline": "line\n".repeat(30)}}),
+    );
     chat.logs(3, json!({"type": "tool_call_finished", "turn": 1, "call_id": "c", "status": "ok", "output": {"inline": "exit 0 after 1 ms"}, "accesses": [], "changes": changes}));
     let picture = chat.picture(80, 90);
     assert!(

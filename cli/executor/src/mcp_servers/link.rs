@@ -2,7 +2,7 @@
 
 use super::McpTransport;
 use crate::tool_host::ExecutorLocation;
-use aiex_contract::ExternalTool;
+use aiex_contract::{ExternalTool, Restrictions};
 use aiex_mcp::{Error, McpAnswer, McpClient};
 use aiex_tools::{Cancellation, Executor, sandbox::ServerProcess};
 use serde_json::{Map, Value};
@@ -39,6 +39,7 @@ impl ServerLink {
         executor: &Executor,
         place: &ExecutorLocation,
         transport: &McpTransport,
+        file_rules: &Restrictions,
     ) -> Result<Self, Error> {
         let expand = |text: &String| place.variables.expand(text);
         let pairs = |pairs: &[(String, String)]| {
@@ -56,21 +57,12 @@ impl ServerLink {
                 env,
                 hosts,
             } => {
-                let (program, arguments) = (
-                    expand(&program.display().to_string())?,
-                    arguments
-                        .iter()
-                        .map(expand)
-                        .collect::<Result<Vec<_>, _>>()?,
-                );
-                (
-                    Some(
-                        executor
-                            .server_launch(program.as_ref(), &arguments, pairs(env)?, hosts)
-                            .map_err(other)?,
-                    ),
-                    Vec::new(),
-                )
+                let program = expand(&program.display().to_string())?;
+                let words: Vec<_> = arguments.iter().map(expand).collect::<Result<_, _>>()?;
+                let env = pairs(env)?;
+                let launch =
+                    executor.server_launch(program.as_ref(), &words, env, hosts, file_rules);
+                (Some(launch.map_err(other)?), Vec::new())
             }
         };
         let (url, login) = (

@@ -3,7 +3,7 @@
 use super::{McpTransport, link::ServerLink};
 use crate::now_unix_ms;
 use crate::tool_host::ExecutorLocation;
-use aiex_contract::ExternalTool;
+use aiex_contract::{ExternalTool, Restrictions};
 use aiex_mcp::Error;
 use aiex_tools::Executor;
 use std::collections::HashMap;
@@ -25,6 +25,8 @@ pub struct ServerLinks(Arc<Mutex<KeptLinks>>);
 #[derive(Default)]
 struct KeptLinks {
     links: HashMap<(PathBuf, McpTransport), ServerLink>,
+    /// The policy's rules about files, as of the last call. All commands among the links were started under them.
+    file_rules: Restrictions,
     adding: Vec<Addition>,
     /// Each is told once in a session.
     warnings: std::collections::HashSet<String>,
@@ -118,6 +120,21 @@ impl ServerLinks {
             .remove(&(place.project_root.clone(), transport.clone()));
     }
 
+    /// Files are masked when a command starts, so those that run under other rules end.
+    pub(super) fn obey(&self, restrictions: &Restrictions) {
+        let file_rules = Restrictions {
+            unreadable: restrictions.unreadable.clone(),
+            unwritable: restrictions.unwritable.clone(),
+            ..Restrictions::default()
+        };
+        let mut kept = self.kept();
+        if kept.file_rules != file_rules {
+            kept.file_rules = file_rules;
+            kept.links
+                .retain(|(_, transport), _| !matches!(transport, McpTransport::Command { .. }));
+        }
+    }
+
     /// Also says whether it was started just now.
     pub(super) fn link(
         &self,
@@ -126,11 +143,14 @@ impl ServerLinks {
         transport: &McpTransport,
     ) -> Result<(ServerLink, bool), Error> {
         let key = (place.project_root.clone(), transport.clone());
-        if let Some(link) = self.kept().links.get(&key) {
+        // held until it is among the links, as the rules must not change meanwhile
+        let mut kept = self.kept();
+        if let Some(link) = kept.links.get(&key) {
             return Ok((link.clone(), false));
         }
-        let link = ServerLink::open(executor, place, transport)?;
-        Ok((self.kept().links.entry(key).or_insert(link).clone(), true))
+        let link = ServerLink::open(executor, place, transport, &kept.file_rules)?;
+        kept.links.insert(key, link.clone());
+        Ok((link, true))
     }
 
     /// A server that has died or restarted meanwhile is connected anew.

@@ -182,7 +182,7 @@ impl McpTransport {
                 .find(|it| it.covers(grant))
                 .map(|it| format!("`{grant}` is {}", it.explanation))
         };
-        // no mask hides a file from it
+        // no mask hides a file that is created or replaced while it runs
         let closed = rules
             .unreadable
             .first()

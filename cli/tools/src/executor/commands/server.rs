@@ -7,7 +7,7 @@ use super::{
     sandbox_job_builder::Start,
 };
 use crate::{
-    CommandLimits,
+    CommandLimits, Restrictions,
     digest::parts_hash,
     egress::{brokered, unlisted_loopback},
     error::{Error, Result},
@@ -37,6 +37,7 @@ impl Executor {
         words: &[String],
         env: Vec<(String, String)>,
         hosts: &[String],
+        file_rules: &Restrictions,
     ) -> Result<ServerLaunch> {
         let start = Start {
             project: &WorkspacePath::root(),
@@ -47,10 +48,10 @@ impl Executor {
         };
         let writer = Self {
             may_write: Arc::new(true.into()),
-            ..self.clone()
+            ..self.under(file_rules)
         };
-        let mut job = writer.project_job(&start)?;
-        // no policy comes with it, so it gets nothing that one could forbid
+        let mut job = writer.masked(writer.project_job(&start)?)?;
+        // it may start before the policy is known, so it gets no grant that one could forbid
         job.env.retain(|(name, _)| !self.is_granted_variable(name));
         if !hosts.is_empty() {
             if !self.sandbox().tier().has_proxy() {

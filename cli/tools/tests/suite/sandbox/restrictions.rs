@@ -159,3 +159,23 @@ fn mix_works_behind_the_masks_in_the_tree_and_in_copies() {
         "{written:?}"
     );
 }
+
+#[test]
+fn an_mcp_server_sees_no_closed_file() {
+    let project = project();
+    let words = Vec::from_iter(SECRETS.iter().chain(&["ci/job"]).map(ToString::to_string));
+    for (rules, sees) in [(Restrictions::default(), true), (rules(), false)] {
+        let launch =
+            project
+                .executor
+                .server_launch("cat".as_ref(), &words, Vec::new(), &[], &rules);
+        let said = launch
+            .unwrap()
+            .run(|mut server| std::io::read_to_string(server.0.stdout.take().unwrap()));
+        let said = said.unwrap().unwrap();
+        assert!(
+            said.contains("open") && said.contains("s3cret") == sees,
+            "{said}"
+        );
+    }
+}
