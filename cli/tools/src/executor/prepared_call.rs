@@ -225,6 +225,7 @@ impl Executor {
         let notes = pass(&changes)?;
         let mut rest = prepared.reduced_to(changes);
         rest.not_applied += &not_applied;
+        rest.cautions.clone_from(&prepared.cautions);
         Ok((rest, notes))
     }
 

@@ -56,10 +56,12 @@ impl PlantedFiles {
     /// For a verdict, whose tests are code that the model may have written. `None` when there is nothing to say.
     pub(super) fn step(self) -> Option<VerdictStep> {
         // some tests make repositories, and none needs the project's settings
-        let status = if self.settings.is_empty() {
-            StepStatus::Passed
-        } else {
+        let status = if !self.settings.is_empty() {
             StepStatus::Failed
+        } else if self.repositories == [NOT_SEARCHED] {
+            StepStatus::Skipped
+        } else {
+            StepStatus::Passed
         };
         let remarks = [self.settings, self.repositories].concat();
         (!remarks.is_empty())
