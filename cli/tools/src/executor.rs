@@ -5,6 +5,7 @@
 
 mod agent_settings;
 mod apply;
+mod background_guard;
 mod background_writes;
 mod checkpointing;
 mod code_graph;
@@ -15,6 +16,7 @@ mod finish_write;
 mod folder_rules;
 mod guards;
 mod guess_path;
+mod inner_repositories;
 mod interrupted_calls;
 mod options;
 mod outcome_builder;

@@ -148,6 +148,13 @@ impl GitSetup {
             .collect()
     }
 
+    /// The keys under which the repository takes hooks or settings from elsewhere. They may be written there later.
+    pub(crate) fn redirections_of_repository(&self) -> impl Iterator<Item = &str> {
+        self.matching("core.hookspath include.path includeif.*.path")
+            .filter(|setting| setting.is_of_repository)
+            .map(|setting| setting.key.as_str())
+    }
+
     pub(crate) fn is_imitated(&self) -> bool {
         self.matching(NOT_IMITATED).next().is_none()
     }

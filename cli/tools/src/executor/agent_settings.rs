@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use aiex_contract::{Writers, path_matches};
+use aiex_contract::path_matches;
 
 use crate::FileChange;
 
@@ -56,18 +56,10 @@ impl AbsentSettings {
         Self(places(root).filter(|place| !place.exists()).collect())
     }
 
-    /// Those that these writes may have created.
-    pub(super) fn written_by(&self, root: &Path, writers: &Writers) -> Self {
-        let is_written = |place: &&PathBuf| {
-            let mut written = writers
-                .alone
-                .iter()
-                .chain(&writers.shared)
-                .map(|path| root.join(path));
-            place.exists()
-                && written.any(|path| path.starts_with(place) || place.starts_with(&path))
-        };
-        Self(self.0.iter().filter(is_written).cloned().collect())
+    /// `is_wanted` gets each path from the project's top.
+    pub(super) fn only(&self, root: &Path, is_wanted: impl Fn(&Path) -> bool) -> Self {
+        let is_wanted = |place: &&PathBuf| place.strip_prefix(root).is_ok_and(&is_wanted);
+        Self(self.0.iter().filter(is_wanted).cloned().collect())
     }
 
     /// Renames those that are there now, and says so.

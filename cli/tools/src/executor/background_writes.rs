@@ -6,7 +6,7 @@ use aiex_checkpoints::{Checkpoints, Config, Error, ObjectId, TakeBackScope, Work
 use aiex_contract::Writers;
 use serde::{Deserialize, Serialize};
 
-use super::{agent_settings::AbsentSettings, session_record::SessionRecord};
+use super::{background_guard::BackgroundGuard, session_record::SessionRecord};
 use crate::{
     clock::today_ms,
     sandbox::{BackgroundProcess, WriteWatch},
@@ -19,13 +19,13 @@ pub(crate) struct BackgroundWrites {
     session: Option<(Config, SessionRecord)>,
     /// Recorded, and not yet named to the person.
     unnamed: BTreeSet<PathBuf>,
-    /// The same for remarks on settings that were disabled.
+    /// The same for remarks on settings and repositories that were disabled.
     disabled: Vec<String>,
 }
 
 struct WatchedCommand {
     watch: Option<WriteWatch>,
-    settings: AbsentSettings,
+    guard: BackgroundGuard,
     has_ended: Box<dyn Fn() -> bool + Send>,
 }
 
@@ -40,14 +40,14 @@ impl BackgroundWrites {
     pub(super) fn add(
         &mut self,
         watch: Option<WriteWatch>,
-        settings: AbsentSettings,
+        guard: BackgroundGuard,
         process: &BackgroundProcess,
     ) {
         self.commands
             .retain(|command| self.session.is_some() || !(command.has_ended)());
         self.commands.push(WatchedCommand {
             watch,
-            settings,
+            guard,
             has_ended: process.end_test(),
         });
     }
@@ -79,6 +79,12 @@ impl BackgroundWrites {
 
     /// The same right after a call with a checkpoint of its own.
     pub(super) fn record_after(&mut self, call_id: Option<&str>) -> bool {
+        // before the look, so that a command's last write is in it
+        let have_ended = Vec::from_iter(self.commands.iter().map(|command| (command.has_ended)()));
+        let mut seen = self.writers(WriteWatch::take);
+        for (command, writers) in self.commands.iter_mut().zip(&seen) {
+            self.disabled.extend(command.guard.look(writers.as_ref()));
+        }
         let mark = self
             .session
             .as_ref()
@@ -90,13 +96,8 @@ impl BackgroundWrites {
             }
             return false;
         };
-        // before the look, so that a command's last write is in it
-        let have_ended = Vec::from_iter(self.commands.iter().map(|command| (command.has_ended)()));
         let mut written = Vec::new();
-        let mut disabled = Vec::new();
         let has_written = self.attempt(|store, record| {
-            let mut seen = self.writers(WriteWatch::take);
-            disabled = self.disable_new_settings(&seen);
             let next = BackgroundMark {
                 tree: store.present(None)?,
                 call_id: call_id.unwrap_or(&mark.call_id).to_owned(),
@@ -128,7 +129,6 @@ impl BackgroundWrites {
         let mut have_ended = have_ended.into_iter();
         self.commands.retain(|_| have_ended.next() != Some(true));
         self.unnamed.extend(written);
-        self.disabled.extend(disabled);
         has_written
     }
 
@@ -136,27 +136,15 @@ impl BackgroundWrites {
     pub(super) fn take_notice(&mut self) -> Option<String> {
         let paths = Vec::from_iter(std::mem::take(&mut self.unnamed));
         let names = aiex_checkpoints::named(&paths);
-        let mut notices = std::mem::take(&mut self.disabled);
+        let mut notices = self.take_disabled();
         notices.extend(
             (!paths.is_empty()).then(|| format!("changed while a background command ran: {names}")),
         );
         (!notices.is_empty()).then(|| notices.join("; "))
     }
 
-    /// `seen` has the writes of each command. Over so long a time, what else appears is the person's.
-    fn disable_new_settings(&self, seen: &[Option<Writers>]) -> Vec<String> {
-        let mut remarks = Vec::new();
-        for (command, writers) in self.commands.iter().zip(seen) {
-            if let (Some((store, _)), Some(writers)) = (&self.session, writers) {
-                remarks.extend(
-                    command
-                        .settings
-                        .written_by(&store.root, writers)
-                        .put_aside(&store.root),
-                );
-            }
-        }
-        remarks
+    pub(crate) fn take_disabled(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.disabled)
     }
 
     fn writers(&self, read: fn(&WriteWatch) -> Option<Writers>) -> Vec<Option<Writers>> {

@@ -21,7 +21,6 @@ mod guest_work;
 mod hook_inputs;
 mod hooks;
 mod ignore_rules;
-mod inner_repositories;
 mod installed_docs;
 mod machine;
 mod mix;

@@ -32,3 +32,42 @@ fn not_by_a_test_of_a_verdict() {
     check_disabled(&project);
     assert!(outcome.output.contains("sandbox failed"), "{outcome:?}");
 }
+
+/// It writes only once the call has returned, and the person has made a repository of their own.
+const PLANTS_LATE: &str = "until [ -e go ]; do sleep 0.05; done; \
+    git init -q hooked; echo true > hooked/.git/hooks/pre-commit; chmod +x hooked/.git/hooks/pre-commit; \
+    mkdir deps; git init -q deps/watched; git -C deps/watched config core.fsmonitor true; \
+    git init -q later; git -C later config core.hooksPath empty; \
+    git init -q plain";
+
+#[test]
+fn a_background_command_leaves_no_repository_that_runs_programs() {
+    let project = Project::bare().in_session();
+    project.run(
+        "run_command",
+        json!({"argv": ["sh", "-c", PLANTS_LATE], "background": true}),
+    );
+    let made = std::process::Command::new("sh")
+        .args([
+            "-c",
+            "git init -q own && git -C own config core.fsmonitor true && touch go",
+        ])
+        .current_dir(project.path(""))
+        .status();
+    assert!(made.unwrap().success());
+    project.run("read_output", json!({"id": 1, "wait_ms": 60_000}));
+    for (repository, stays) in [
+        ("hooked", false),
+        ("deps/watched", false),
+        ("later", false),
+        ("plain", true),
+        ("own", true),
+    ] {
+        let has = |name: &str| project.path(&format!("{repository}/{name}")).exists();
+        assert_eq!(
+            [has(".git"), has(".git-disabled")],
+            [stays, !stays],
+            "{repository}"
+        );
+    }
+}

@@ -5,7 +5,7 @@ use std::{path::Path, time::Duration};
 use aiex_tool_calls::RunCommand;
 
 use super::{
-    super::{Executor, agent_settings::AbsentSettings},
+    super::{Executor, background_guard::BackgroundGuard},
     COMMAND_DEFAULT, mix_environment,
     sandbox_job_builder::Start,
 };
@@ -71,13 +71,13 @@ impl Executor {
         self.lend_scratch(&mut job);
         self.lend_needs(&mut job);
         job.services.retain(|it| Some(*it) != wanted.port);
-        let settings = AbsentSettings::of(&self.config.project_root);
+        let guard = BackgroundGuard::start(self);
         let watch = WriteWatch::start(&self.config.project_root).ok();
         job.write_watch = watch.as_ref().map(WriteWatch::socket);
         let process = self
             .sandbox()
             .start_in_background(self.masked(job)?, wanted.port)?;
-        self.background.writes().add(watch, settings, &process);
+        self.background.writes().add(watch, guard, &process);
         let line = wanted.argv.join(" ");
         trail.allowed_with("execute", &line, self.tier_note(), 0);
         let limit = match wanted.port {
