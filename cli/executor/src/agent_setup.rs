@@ -14,6 +14,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 const SETTINGS: [&str; 2] = [".claude/settings.json", ".claude/settings.local.json"];
+/// What a company's administrators set for everyone on the machine.
+const MANAGED: &str = if cfg!(target_os = "macos") {
+    "/Library/Application Support/ClaudeCode/managed-settings.json"
+} else {
+    "/etc/claude-code/managed-settings.json"
+};
 const SERVERS: &str = ".mcp.json";
 /// Between the program and the agent's name, in the hook of `aiex create integration`.
 pub const OWN_HOOK: &str = " serve hook ";
@@ -48,6 +54,8 @@ const UNUSED: [(&str, &str); 8] = [
 pub struct AgentSetup {
     pub deny_list: DenyList,
     pub ask_list: DenyList,
+    /// The files with such a list that a worker does not get.
+    pub local_lists: Vec<String>,
     /// Globs of the files that the deny list keeps on this machine.
     pub exclude: Vec<String>,
     /// See [`aiex_tools::Policy::guarded_settings`].
@@ -76,10 +84,11 @@ struct SetupPlace<'p> {
 }
 
 impl AgentSetup {
-    /// Of the home directory, and of each directory from the repository's top down to the project.
+    /// Of the machine, of the home directory, and of each directory from the repository's top down to the project.
     #[must_use]
     pub fn read(root: &Path, home: Option<&Path>) -> Self {
         let (mut setup, top) = (Self::default(), repository_top(root, home));
+        setup.add_managed(Path::new(MANAGED), root, home);
         let above = root
             .ancestors()
             .take_while(|it| it.starts_with(top))
@@ -133,19 +142,36 @@ impl AgentSetup {
             .chain([SERVERS])
             .filter(|it| is_there(it))
         {
-            match read_json(&place.directory.join(name)) {
-                Ok(file) if name == SERVERS => self.add_servers(&shown(name), &file),
-                Ok(file) => self.add_settings(place, &shown(name), &file),
-                Err(reason) if name != SERVERS && mentions_deny(&place.directory.join(name)) => {
-                    self.unreadable = Some(format!(
-                        "the deny list in {} cannot be read: {reason}",
-                        shown(name)
-                    ));
-                }
-                Err(reason) => self
-                    .warnings
-                    .push(format!("{} is not obeyed: {reason}", shown(name))),
+            self.add_file(place, &place.directory.join(name), &shown(name));
+        }
+    }
+
+    /// Its paths are meant for any project, as those of the home directory's settings are.
+    fn add_managed(&mut self, file: &Path, root: &Path, home: Option<&Path>) {
+        let place = SetupPlace {
+            directory: root,
+            shown: "~/".to_owned(),
+            root,
+            home,
+        };
+        if file.exists() {
+            self.add_file(&place, file, &file.display().to_string());
+        }
+    }
+
+    fn add_file(&mut self, place: &SetupPlace<'_>, path: &Path, source: &str) {
+        let has_servers = path.ends_with(SERVERS);
+        match read_json(path) {
+            Ok(file) if has_servers => self.add_servers(source, &file),
+            Ok(file) => self.add_settings(place, source, &file),
+            Err(reason) if !has_servers && mentions_deny(path) => {
+                self.unreadable = Some(format!(
+                    "the deny list in {source} cannot be read: {reason}"
+                ));
             }
+            Err(reason) => self
+                .warnings
+                .push(format!("{source} is not obeyed: {reason}")),
         }
     }
 
@@ -200,6 +226,9 @@ impl AgentSetup {
             .map(|key| self.add_list(place, source, key, &file["permissions"][key]))
             .iter()
             .sum();
+        if obeyed > 0 && source != SETTINGS[0] {
+            self.local_lists.push(source.to_owned());
+        }
         if place.shown.is_empty() && (obeyed > 0 || file["hooks"].is_object()) {
             self.guarded_settings.push(source.to_owned());
             let own = aiex_contract::PathRule {
@@ -388,6 +417,30 @@ fn read_json(file: &Path) -> Result<Value, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_managed_deny_list_holds_and_is_not_one_that_a_worker_gets() {
+        let top = tempfile::tempdir().unwrap();
+        std::fs::create_dir(top.path().join(".claude")).unwrap();
+        let managed = top.path().join("managed-settings.json");
+        for file in [&managed, &top.path().join(SETTINGS[0])] {
+            let name = file.file_name().unwrap().display();
+            let settings =
+                serde_json::json!({"permissions": {"deny": [format!("Read(./keys/{name})")]}});
+            std::fs::write(file, settings.to_string()).unwrap();
+        }
+        let mut setup = AgentSetup::of_tree(top.path());
+        setup.add_managed(&managed, top.path(), None);
+        let is_denied = |path: &str| {
+            setup
+                .deny_list
+                .unreadable
+                .iter()
+                .any(|rule| rule.covers(path))
+        };
+        assert!(is_denied("keys/managed-settings.json") && is_denied("keys/settings.json"));
+        assert_eq!(setup.local_lists, [managed.display().to_string()]);
+    }
 
     #[test]
     fn denied_paths_are_those_of_the_project_below_the_settings() {

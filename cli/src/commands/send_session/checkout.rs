@@ -54,6 +54,12 @@ pub(super) fn request(
             )));
         }
     }
+    for source in &workplace.setup.local_lists {
+        invocation.output.warn(&printable(&format!(
+            "the deny and ask lists of {source} do not hold on a worker, though files that may not be read stay here; \
+            a worker obeys the project's .claude/settings.json and the policy"
+        )));
+    }
     grants.retain(|it| !matches!(it, Grant::Need(_) | Grant::Hook(_) | Grant::File(_)));
     let publish = (options.branch || options.pull_request || options.add_to.is_some()).then_some(
         PublishTerms {
