@@ -22,6 +22,18 @@ pub(super) struct LayoutOptions {
     pub(super) side_by_side: bool,
 }
 
+impl LayoutOptions {
+    /// Keeps the first lines, and the `last` ones.
+    fn folded_before(self, mut lines: Vec<Line<'static>>, last: usize) -> Vec<Line<'static>> {
+        if !self.details && lines.len() > FOLDED_LINES + 1 {
+            let hidden = FOLDED_LINES - 1 - last..lines.len() - last;
+            let more = Line::styled(format!("  … {} more lines (Ctrl-O)", hidden.len()), faint());
+            lines.splice(hidden, [more]);
+        }
+        lines
+    }
+}
+
 #[derive(Debug)]
 pub(super) enum ChatBlock {
     /// With its author, unless it was typed here.
@@ -34,11 +46,12 @@ pub(super) enum ChatBlock {
     Told(String),
     /// The same, never folded.
     Help(String),
-    /// A call that has no outcome yet, with its diff or the end of its output.
+    /// A call that has no outcome yet.
     Running {
         call_id: String,
         heading: String,
-        body: String,
+        /// The diff of each file, or the end of its output.
+        parts: Vec<String>,
     },
     Call {
         heading: String,
@@ -55,17 +68,8 @@ pub(super) enum ChatBlock {
 impl ChatBlock {
     pub(super) fn lines(&self, options: LayoutOptions, you: &str) -> Vec<Line<'static>> {
         let width = options.width;
-        let folded_before = |mut lines: Vec<Line<'static>>, last: usize| {
-            if !options.details && lines.len() > FOLDED_LINES + 1 {
-                let hidden = FOLDED_LINES - 1 - last..lines.len() - last;
-                let more =
-                    Line::styled(format!("  … {} more lines (Ctrl-O)", hidden.len()), faint());
-                lines.splice(hidden, [more]);
-            }
-            lines
-        };
         // the end of an output says how it went; a verdict has its first failure at the top
-        let folded = |lines| folded_before(lines, 4);
+        let folded = |lines| options.folded_before(lines, 4);
         let mut lines = match self {
             Self::Asked { text, by } => folded(asked(text, if by == you { "" } else { by }, width)),
             Self::Answer(text) => markdown::lines(text, width),
@@ -86,11 +90,17 @@ impl ChatBlock {
             }
             Self::Told(text) => folded(styled::themed(text, width)),
             Self::Help(text) => styled::themed(text, width),
-            Self::Running { heading, body, .. } => [
-                styled::themed(heading, width),
-                folded(styled::themed(body, width)),
-            ]
-            .concat(),
+            Self::Running { heading, parts, .. } => {
+                let together = if parts.len() > HUNKS_APART_MAX {
+                    parts.len()
+                } else {
+                    1
+                };
+                let shown = parts
+                    .chunks(together)
+                    .flat_map(|parts| folded(styled::themed(&parts.join("\n"), width)));
+                [styled::themed(heading, width), shown.collect()].concat()
+            }
             Self::Call {
                 heading,
                 command,
@@ -115,7 +125,7 @@ impl ChatBlock {
                     folded(styled::themed(command, width)),
                     diffs.collect(),
                     output,
-                    folded_before(verdict, 0),
+                    options.folded_before(verdict, 0),
                 ]
                 .concat()
             }

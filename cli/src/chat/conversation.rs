@@ -33,7 +33,7 @@ pub(super) struct Conversation {
     printed: usize,
     calls: HashMap<String, ToolUse>,
     /// Of the call that waits for its yes.
-    planned_diff: String,
+    planned_diffs: Vec<String>,
     steps: Vec<ListedStep>,
     /// Why the turn's last verdict could not be given.
     obstacle: Option<Obstacle>,
@@ -144,13 +144,13 @@ impl Conversation {
                 .lines()
                 .map(|line| format!("  {}", THEME.faint(line))),
         );
-        self.show_in_running_call(lines.join("\n"));
+        self.show_in_running_call(vec![lines.join("\n")]);
     }
 
     /// A call that writes or prints runs alone.
-    fn show_in_running_call(&mut self, text: String) {
-        if let Some(ChatBlock::Running { body, .. }) = self.blocks.last_mut() {
-            *body = text;
+    fn show_in_running_call(&mut self, shown: Vec<String>) {
+        if let Some(ChatBlock::Running { parts, .. }) = self.blocks.last_mut() {
+            *parts = shown;
             self.laid_out.remove(&(self.blocks.len() - 1));
         }
     }
@@ -202,14 +202,14 @@ impl Conversation {
                 ..
             } => self.call_intended(call_id, ToolUse { name, arguments }),
             Event::CallPlanned { plan, .. } => {
-                self.planned_diff = plan::planned_diff(&plan, THEME).unwrap_or_default();
+                self.planned_diffs = plan::planned_diffs(&plan, THEME).unwrap_or_default();
             }
             Event::ApprovalDecided {
                 granted, ref by, ..
             } => {
-                let diff = std::mem::take(&mut self.planned_diff);
+                let diffs = std::mem::take(&mut self.planned_diffs);
                 if granted {
-                    self.show_in_running_call(diff);
+                    self.show_in_running_call(diffs);
                 }
                 // only somebody else's decision is news
                 if team_events::name(by) != self.you {
@@ -235,7 +235,7 @@ impl Conversation {
             self.blocks.push(ChatBlock::Running {
                 call_id: call_id.clone(),
                 heading: format!("{} {headline}", THEME.faint("…")),
-                body: String::new(),
+                parts: Vec::new(),
             });
             self.unfinished += 1;
         }

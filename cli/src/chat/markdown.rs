@@ -322,5 +322,10 @@ mod tests {
             14,
             "a     why\n────  ────────\n日本  one two\n      three\nb",
         );
+        check(
+            "| file | why |\n|-|-|\n| `lib/shop/cart.ex` | one two three four |",
+            26,
+            "file              why\n────────────────  ────────\nlib/shop/cart.ex  one two\n                  three\n                  four",
+        );
     }
 }

@@ -98,6 +98,25 @@ fn a_change_is_shown_side_by_side_and_taken_hunk_by_hunk() {
 }
 
 #[test]
+fn a_running_edit_shows_each_of_its_files() {
+    let mut chat = running();
+    let diff = format!("@@ -0,0 +1,30 @@\n{}", "+line\n".repeat(30));
+    let paths = ["lib/cart.ex", "lib/order.ex", "lib/tax.ex"];
+    let files = paths.map(|path| json!({"path": path, "before": "a", "after": "b", "diff": diff}));
+    let plan = json!({"made_by": "m", "kind": "change", "files": files}).to_string();
+    let events = [
+        json!({"type": "tool_call_intended", "turn": 1, "call_id": "c", "name": "edit_files", "arguments": "{}"}),
+        json!({"type": "call_planned", "turn": 1, "call_id": "c", "digest": "d", "plan": {"inline": plan}}),
+        json!({"type": "approval_decided", "turn": 1, "call_id": "c", "granted": true, "by": chat.conversation.you, "reason": ""}),
+    ];
+    for (seq, event) in (2..).zip(events) {
+        chat.logs(seq, event);
+    }
+    let picture = chat.picture(80, 80);
+    assert!(paths.iter().all(|path| picture.contains(path)), "{picture}");
+}
+
+#[test]
 fn a_question_takes_no_letter_from_somebody_who_types() {
     let mut chat = running();
     chat.type_in("ple");

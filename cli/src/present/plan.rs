@@ -83,14 +83,14 @@ pub(crate) fn drawn(plan: &PlannedEffect, theme: Theme) -> String {
     format!("  {}", lines.replace('\n', "\n  "))
 }
 
-/// The diffs of a recorded plan that changes files.
-pub(crate) fn planned_diff(plan: &aiex_contract::Content, theme: Theme) -> Option<String> {
+/// The diff of each file that a recorded plan changes.
+pub(crate) fn planned_diffs(plan: &aiex_contract::Content, theme: Theme) -> Option<Vec<String>> {
     let plan: aiex_contract::CallPlan = serde_json::from_str(plan.text()?).ok()?;
     let PlannedEffect::Change { files } = plan.effect else {
         return None;
     };
-    let lines = Vec::from_iter(files.iter().map(|file| file_lines(file, theme)));
-    Some(format!("  {}", lines.join("\n").replace('\n', "\n  ")))
+    let indented = |file| format!("  {}", file_lines(file, theme).replace('\n', "\n  "));
+    Some(files.iter().map(indented).collect())
 }
 
 /// All that would happen, in one line.

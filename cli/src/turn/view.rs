@@ -8,7 +8,7 @@ use crate::cost::{self, PriceList};
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::output::{Output, printable};
-use crate::present::plan::{drawn, planned_diff};
+use crate::present::plan::{drawn, planned_diffs};
 use crate::present::team_events;
 use aiex_contract::{AskOptions, Event, PlannedEffect, StopReason, TurnEnd, text_of};
 use aiex_executor::{Decision, Ending, Progress, TurnReport};
@@ -125,8 +125,8 @@ impl<'a> View<'a> {
                         crate::present::transcript::context_lines(shown, theme)
                     }
                     Event::CallPlanned { call_id, plan, .. } => {
-                        self.planned =
-                            planned_diff(plan, theme).map(|diff| (call_id.clone(), diff));
+                        self.planned = planned_diffs(plan, theme)
+                            .map(|diffs| (call_id.clone(), diffs.join("\n")));
                         None
                     }
                     // its tests may take minutes

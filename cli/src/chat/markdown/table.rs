@@ -2,6 +2,7 @@
 
 use super::{faint, wrapped};
 use ratatui::text::{Line, Span};
+use unicode_width::UnicodeWidthStr;
 
 const GAP: &str = "  ";
 const COLUMN_MIN: usize = 4;
@@ -41,18 +42,33 @@ pub(super) fn lines(rows: &[Vec<Line<'static>>], width: usize) -> Vec<Line<'stat
     lines
 }
 
+/// A column stays as wide as its longest word, such as a path, while all of those fit.
 fn column_widths(rows: &[Vec<Line<'static>>], width: usize) -> Vec<usize> {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let widest = |column| {
-        rows.iter()
-            .filter_map(|row| row.get(column))
-            .map(Line::width)
-            .max()
-            .unwrap_or(0)
+    let widest = |measure: fn(&Line<'static>) -> usize| {
+        Vec::from_iter((0..columns).map(|column| {
+            let cells = rows.iter().filter_map(|row| row.get(column));
+            cells.map(measure).max().unwrap_or(0).max(1)
+        }))
     };
-    let wanted = Vec::from_iter((0..columns).map(|column: usize| widest(column).max(1)));
+    let wanted = widest(Line::width);
     let room = width.saturating_sub(GAP.len() * columns.saturating_sub(1));
-    let fits = |limit: &usize| wanted.iter().map(|column| column.min(limit)).sum::<usize>() <= room;
-    let limit = (COLUMN_MIN..=room).rev().find(fits).unwrap_or(COLUMN_MIN);
-    wanted.iter().map(|column| limit.min(*column)).collect()
+    let mut least = widest(longest_word);
+    if least.iter().sum::<usize>() > room {
+        least.fill(0);
+    }
+    let within = |limit: usize| {
+        let bounds = wanted.iter().zip(&least);
+        Vec::from_iter(bounds.map(|(wanted, least)| limit.max(*least).min(*wanted)))
+    };
+    (COLUMN_MIN..=room)
+        .rev()
+        .map(within)
+        .find(|widths| widths.iter().sum::<usize>() <= room)
+        .unwrap_or_else(|| within(COLUMN_MIN))
+}
+
+fn longest_word(cell: &Line<'static>) -> usize {
+    let text = cell.to_string();
+    text.split(' ').map(str::width).max().unwrap_or(0)
 }
