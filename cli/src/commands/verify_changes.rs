@@ -15,7 +15,7 @@ use crate::theme::Theme;
 use aiex_contract::{ErrorCode, Verdict, VerdictOutcome};
 use aiex_executor::tool_host::ToolHost;
 use aiex_tool_calls::Verify;
-use aiex_tools::{Echo, Requested, VerdictPurpose};
+use aiex_tools::{Echo, Executor, Requested, VerdictPurpose};
 use serde::Serialize;
 use std::path::Path;
 use std::sync::Arc;
@@ -134,6 +134,9 @@ async fn once(
 ) -> Result<VerifiedChanges, Error> {
     let is_absolute = requested.purpose.is_absolute();
     invocation.output.progress("reading the changes");
+    // the verdict does not wait for it
+    let executor = Arc::clone(&host.executor);
+    let staged = tokio::task::spawn_blocking(move || partly_staged(&executor));
     let base = match host
         .executor
         .git()
@@ -159,7 +162,7 @@ async fn once(
         files: base.paths().cloned().collect(),
         test_arguments: [&args.paths[..], &args.arguments].concat(),
         verdict: None,
-        partly_staged: partly_staged(host)?,
+        partly_staged: Vec::new(),
     };
     if is_absolute && requested.paths.is_empty() {
         return Err(Error::refused(
@@ -171,6 +174,9 @@ async fn once(
     if is_absolute || !report.files.is_empty() {
         report.verdict = Some(verdict(invocation, host, Requested { base, ..requested }).await?);
     }
+    report.partly_staged = staged
+        .await
+        .map_err(|_| Error::internal("reading the staged changes was interrupted"))??;
     Ok(report)
 }
 
@@ -200,8 +206,8 @@ async fn verdict(
     verdict?.map_err(|error| Error::refused(ErrorCode::Internal, error.to_string(), error.hint()))
 }
 
-fn partly_staged(host: &ToolHost) -> Result<Vec<String>, Error> {
-    match host.executor.git().partly_staged() {
+fn partly_staged(executor: &Executor) -> Result<Vec<String>, Error> {
+    match executor.git().partly_staged() {
         Err(aiex_tools::Error::NoRepository) => Ok(Vec::new()),
         found => found.map_err(|it| Error::refused(ErrorCode::Internal, it.to_string(), it.hint())),
     }

@@ -5,8 +5,8 @@ use std::{
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
-/// A moment to measure from.
-#[derive(Debug, Clone, Copy)]
+/// A moment to measure from. A later one is greater.
+#[derive(Debug, Clone, Copy, PartialEq, PartialOrd)]
 pub(crate) struct Stopwatch(Instant);
 
 impl Stopwatch {

@@ -22,8 +22,8 @@ const HASHED_BYTES_MAX: u64 = 4 << 20;
 /// Changes with what is read of a BEAM file.
 const CACHE: &str = "compiled-2";
 
-/// Inode, size, and the time of the last change of status, which no program can set.
-type FileVersion = (u64, u64, i64, i64);
+/// Device, inode, size, and the time of the last change of status, which no program can set.
+type FileVersion = (u64, u64, u64, i64, i64);
 
 /// What has been read of files, for as long as they stay the same.
 #[derive(Debug, Default)]
@@ -90,17 +90,32 @@ fn remembered<T: Clone>(
     path: &WorkspacePath,
     read: impl FnOnce(File, &Metadata) -> Option<T>,
 ) -> Option<T> {
-    let file = File::from(root.open_file(path).ok()?);
-    let (it, place) = (file.metadata().ok()?, root.location().join(path.as_str()));
-    let version = (it.ino(), it.size(), it.ctime(), it.ctime_nsec());
-    if let Some((_, value)) = known.get(&place).filter(|it| it.0 == version) {
-        return Some(value.clone());
+    let place = root.location().join(path.as_str());
+    // One system call instead of some for each directory. It may pass a link, but only a file that was read before is the same.
+    let is_same = |version: &FileVersion| {
+        let found = place.symlink_metadata();
+        found.is_ok_and(|found| version_of(&found) == *version)
+    };
+    if let Some((_, value)) = known.get(&place).filter(|(version, _)| is_same(version)) {
+        return root.check_readable(path).ok().map(|()| value.clone());
     }
+    let file = File::from(root.open_file(path).ok()?);
+    let found = file.metadata().ok()?;
     // a second write may get the same time
-    let is_settled = it.ctime() < today_s() - 1;
-    let value = read(file, &it)?;
-    known.extend(is_settled.then(|| (place, (version, value.clone()))));
+    let is_settled = found.ctime() < today_s() - 1;
+    let value = read(file, &found)?;
+    known.extend(is_settled.then(|| (place, (version_of(&found), value.clone()))));
     Some(value)
+}
+
+fn version_of(file: &Metadata) -> FileVersion {
+    (
+        file.dev(),
+        file.ino(),
+        file.size(),
+        file.ctime(),
+        file.ctime_nsec(),
+    )
 }
 
 pub(crate) fn content(file: File, bytes_max: u64) -> Option<Vec<u8>> {

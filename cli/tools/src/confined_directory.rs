@@ -277,9 +277,14 @@ impl Root {
         }
     }
 
+    /// Refuses what the rules of the present call do not let it read. Opens nothing.
+    pub(crate) fn check_readable(&self, path: &WorkspacePath) -> Result<()> {
+        self.rules.check_read(&self.location.join(path.as_str()))
+    }
+
     /// Opens a file for reading without following anything; does not block on a FIFO.
     pub(crate) fn open_file(&self, path: &WorkspacePath) -> Result<OwnedFd> {
-        self.rules.check_read(&self.location.join(path.as_str()))?;
+        self.check_readable(path)?;
         // looked at first, because opening a device or a FIFO has effects of its own
         require_regular(&self.stat(path)?, path)?;
         self.open_beneath(path, OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY)

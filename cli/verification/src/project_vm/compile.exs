@@ -75,13 +75,33 @@ defmodule Aiex.Compile do
     unload_redefined()
     others? = again? and Version.match?(System.version(), "< 1.15.0")
 
-    again =
-      if others? or Enum.any?(known, leads_nowhere?),
-        do: warnings(Mix.Task.rerun("aiex.check", [])),
-        else: []
+    {doubtful, certain} = Enum.split_with(known, leads_nowhere?)
 
-    Enum.reject(known, leads_nowhere?) ++ Enum.filter(again, leads_nowhere?)
+    if not others? and still_hold?(doubtful),
+      do: known,
+      else: certain ++ Enum.filter(check(:all), leads_nowhere?)
   end
+
+  # Mostly the modules in their files show that, which is quicker than checking all.
+  defp still_hold?([]), do: true
+
+  defp still_hold?(warnings) do
+    files = for warning <- warnings, do: hd(String.split(warning, "\t"))
+
+    modules =
+      for {root, config} <- Aiex.Layout.projects(),
+          build = Aiex.Layout.build(config[:app]),
+          {:ok, manifest} <- [Aiex.Manifest.read(Aiex.Manifest.path(build))],
+          source <- Aiex.Manifest.sources(manifest),
+          Path.expand(source.path, root) in files,
+          module <- source.modules,
+          do: Atom.to_string(module)
+
+    MapSet.subset?(MapSet.new(warnings), MapSet.new(check(modules)))
+  end
+
+  defp check(:all), do: check(["--all"])
+  defp check(modules), do: warnings(Mix.Task.rerun("aiex.check", modules))
 
   # As `recompile` of IEx does, so that it also works in a VM that has compiled before.
   defp compile do
@@ -248,11 +268,15 @@ defmodule Mix.Tasks.Aiex.Check do
   use Mix.Task
   @recursive true
 
-  # Checks the calls of all compiled modules against what there is now. Compiles nothing.
+  # Checks the calls of the named modules, or of `--all`, against what there is now. Compiles nothing.
   @impl true
-  def run(_args) do
-    beams = Mix.Project.compile_path() |> Path.join("*.beam") |> Path.wildcard()
-    named = for beam <- beams, do: {beam |> Path.basename(".beam") |> String.to_atom(), beam}
+  def run(names) do
+    named =
+      for beam <- Mix.Project.compile_path() |> Path.join("*.beam") |> Path.wildcard(),
+          name = Path.basename(beam, ".beam"),
+          names == ["--all"] or name in names,
+          do: {String.to_atom(name), beam}
+
     old? = Version.match?(System.version(), "< 1.15.0")
     modules = if old?, do: Enum.map(named, &elem(&1, 0)), else: named
     options = [each_cycle: fn -> {:runtime, modules, []} end, return_diagnostics: true]

@@ -16,7 +16,7 @@ use super::{super::Executor, exchange::Exchange, project_copy::Copy, sandbox_job
 use crate::{
     access_log::AccessLog,
     build_seed::{names, signature},
-    clock::unique_name,
+    clock::{Stopwatch, unique_name},
     digest::parts_hash,
     error::{Error, Result},
     path::WorkspacePath,
@@ -92,6 +92,8 @@ pub(crate) struct ProjectVm {
     project: WorkspacePath,
     /// Of all that it reads once.
     inputs: String,
+    /// When these were last found unchanged.
+    checked: Option<Stopwatch>,
     /// Of its build, as it left it.
     build: String,
     requests: usize,
@@ -112,27 +114,40 @@ impl Executor {
         copy: Option<&Copy>,
         trail: &mut AccessLog,
     ) -> Result<MixAnswer> {
+        self.run_mix_as_of(Stopwatch::start(), request, copy, trail)
+    }
+
+    /// The same for the files as they were at an earlier `moment`. That may spare a look at all dependencies.
+    pub(super) fn run_mix_as_of(
+        &self,
+        moment: Stopwatch,
+        request: &MixRequest<'_>,
+        copy: Option<&Copy>,
+        trail: &mut AccessLog,
+    ) -> Result<MixAnswer> {
         let line = shown_line(request);
         (self.progress)(&line);
         let answer = match copy {
-            None => self.ask_resident(request, &line).and_then(|answer| {
-                let copy = self
-                    .check_copy
-                    .as_deref()
-                    .filter(|_| !answer.status.goes_on());
-                match copy {
-                    Some(copy)
-                        if self.lend_own_dependencies(
-                            copy,
-                            request.project,
-                            &answer.finished.stdout,
-                        ) =>
-                    {
-                        self.ask_resident(request, &line)
+            None => self
+                .ask_resident(moment, request, &line)
+                .and_then(|answer| {
+                    let copy = self
+                        .check_copy
+                        .as_deref()
+                        .filter(|_| !answer.status.goes_on());
+                    match copy {
+                        Some(copy)
+                            if self.lend_own_dependencies(
+                                copy,
+                                request.project,
+                                &answer.finished.stdout,
+                            ) =>
+                        {
+                            self.ask_resident(moment, request, &line)
+                        }
+                        _ => Ok(answer),
                     }
-                    _ => Ok(answer),
-                }
-            }),
+                }),
             Some(copy) => self.ask_in_copy(request, copy, &line),
         };
         let answer = answer.inspect_err(|error| trail.refused("execute", &line, error))?;
@@ -180,7 +195,12 @@ impl Executor {
         self.vms.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn ask_resident(&self, request: &MixRequest<'_>, line: &str) -> Result<MixAnswer> {
+    fn ask_resident(
+        &self,
+        moment: Stopwatch,
+        request: &MixRequest<'_>,
+        line: &str,
+    ) -> Result<MixAnswer> {
         let mut vms = self.vms();
         // before a turn's first yes, the tree is read-only; the last turn's VM waits for that yes
         let spares_warm_vm = !self.may_write.load(std::sync::atomic::Ordering::Relaxed)
@@ -207,6 +227,7 @@ impl Executor {
         );
         let mut vm = match waiting {
             Some(vm) if continues => vm,
+            Some(vm) if vm.checked > Some(moment) && self.may_go_on(&vm, request) => vm,
             waiting => self.current_vm(request, waiting)?,
         };
         let answer = match self.ask_vm(&mut vm, request, line)? {
@@ -243,6 +264,7 @@ impl Executor {
         request: &MixRequest<'_>,
         waiting: Option<ProjectVm>,
     ) -> Result<ProjectVm> {
+        let checked = Some(Stopwatch::start());
         let has_changed = self.follow_build(request.project, request.environment)?;
         let job = self.masked(match &self.check_copy {
             Some(copy) if request.environment == "test" => {
@@ -254,13 +276,16 @@ impl Executor {
             &sandbox_signature(&job),
             &self.settings_signature(request.project)?,
         ]);
-        let is_current = |vm: &ProjectVm| {
-            vm.inputs == inputs && vm.has_room() && vm.build == self.build_signature(request)
+        let is_current = |vm: &ProjectVm| vm.inputs == inputs && self.may_go_on(vm, request);
+        let vm = match waiting.filter(|vm| !has_changed && is_current(vm)) {
+            Some(vm) => vm,
+            None => self.start_vm(request, job, inputs)?,
         };
-        match waiting.filter(|vm| !has_changed && is_current(vm)) {
-            Some(vm) => Ok(vm),
-            None => self.start_vm(request, job, inputs),
-        }
+        Ok(ProjectVm { checked, ..vm })
+    }
+
+    fn may_go_on(&self, vm: &ProjectVm, request: &MixRequest<'_>) -> bool {
+        vm.has_room() && vm.build == self.build_signature(request)
     }
 
     pub(super) fn start_vm(
@@ -290,6 +315,7 @@ impl Executor {
             exchange: Arc::new(exchange),
             project: request.project.clone(),
             inputs,
+            checked: None,
             build: String::new(),
             requests: 0,
             has_compiled: false,

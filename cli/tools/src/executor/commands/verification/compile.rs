@@ -225,7 +225,9 @@ impl Verifier<'_> {
             fields,
             limit,
         };
-        let answer = self.tools.run_mix(&request, copy, trail);
+        let answer = self
+            .tools
+            .run_mix_as_of(self.stopwatch, &request, copy, trail);
         let answer = answer.map_err(|error| Stopped::Blocked(error.into()))?;
         self.is_warm.update(|known| known.or(Some(answer.is_warm)));
         let root = self.tools.sandbox().inside(&self.tools.shown_root(copy));
