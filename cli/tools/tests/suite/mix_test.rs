@@ -181,3 +181,46 @@ fn a_servers_state_ties_together_only_the_files_that_talk_to_it() {
     assert_eq!(change(&project, LIB, "@rate 7", "@rate 8").1, "plain");
     assert_eq!(change(&project, LIB, "other1", "other2").1, "gives takes");
 }
+
+const CONSTANTS: &str = r#"defmodule Constants do
+  def paths, do: ["a"] ++ icons()
+  defp icons, do: Enum.sort(["icon1"])
+  def owner, do: ["a"] ++ server()
+  defp server, do: [inspect(Process.whereis(:user))]
+  defmacro note(name), do: File.write!("runs", "compiled-#{name} ", [:append])
+end
+"#;
+
+#[test]
+fn a_warm_vm_compiles_a_test_file_again_unless_it_computes_only_constants() {
+    let project = shop(None, &[]);
+    project.put("lib/constants.ex", CONSTANTS);
+    for (name, value) in [
+        ("pure", "Constants.paths()"),
+        ("version", r#"Version.match?(System.version(), "> 1.0.0")"#),
+        ("impure", "Constants.owner()"),
+    ] {
+        let outside = format!("require Constants; Constants.note({name:?}); @value {value}");
+        let body = format!("Shop.other() end; {outside}; test \"b\" do assert @value");
+        crate::test_map::put_test(&project, name, &body);
+    }
+    let compiled = |path, old, new| {
+        let watched = TestOptions {
+            is_watched: true,
+            ..TestOptions::default()
+        };
+        let (verdict, ran) = change_with(&project, watched, path, old, new);
+        check(&verdict, "passed", "");
+        let names = ran
+            .split(' ')
+            .filter_map(|word| word.strip_prefix("compiled-"));
+        Vec::from_iter(names).join(" ")
+    };
+    assert_eq!(compiled(LIB, "other1", "other2"), "impure pure version");
+    assert_eq!(compiled(LIB, "other2", "other3"), "impure");
+    assert!(
+        compiled("lib/constants.ex", "icon1", "icon2")
+            .split(' ')
+            .any(|name| name == "pure")
+    );
+}

@@ -6,37 +6,63 @@ defmodule Aiex.KeptTests do
   @moduledoc false
 
   @pure ~w(Access Atom Decimal Enum ExUnit Float Function Integer Kernel Keyword List Macro Map MapSet
-           Module Range Regex String Tuple URI :lists :maps :erlang :re :elixir_def :elixir_module
+           Module Range Regex String Tuple URI Version :lists :maps :erlang :re :elixir_def :elixir_module
            :elixir_quote :elixir_utils)
   @impure ~w(random shuffle take_random apply self send spawn spawn_link make_ref put get erase
              date time localtime universaltime system_time monotonic_time timestamp unique_integer
              system_info configure configuration after_suite start set)a
+  @plain_forms ~w(__block__ {} %{} % <<>> :: = | . -> case)a
+  # How many functions deep a definition is followed.
+  @depth_max 4
 
   def note_call(module, name, arity) do
-    unless Process.put({__MODULE__, module, name, arity}, :seen),
-      do: check_call(module, name, arity)
+    is_new = Process.put({__MODULE__, module, name, arity}, :seen) == nil
+
+    if is_new and Process.get(__MODULE__) != :refused and not repeatable?(module, name, arity),
+      do: refuse()
   end
 
-  defp check_call(module, name, arity) do
-    [top | _] = String.split(inspect(module), ".")
-    pure? = module in [Access, Keyword, Map, :maps] or (top in @pure and name not in @impure)
-
-    unless pure? or String.starts_with?("#{name}", "__") or
-             (arity == 0 and constant?(module, name)),
-           do: refuse()
+  # Every controller test of a Phoenix application calls `static_paths/0`, which is such a constant.
+  defp repeatable?(module, name, arity) do
+    listed?(module, name) or String.starts_with?("#{name}", "__") or
+      (arity == 0 and defined_purely?(module, name, 0, @depth_max))
   end
 
-  # Such as `static_paths/0`, which every controller test of a Phoenix application calls.
-  defp constant?(module, name) do
+  defp listed?(System, name), do: name in [:version, :otp_release]
+  defp listed?(module, _name) when module in [Access, Keyword, Map, :maps], do: true
+
+  defp listed?(module, name),
+    do: hd(String.split(inspect(module), ".")) in @pure and name not in @impure
+
+  defp defined_purely?(_module, _name, _arity, 0), do: false
+
+  defp defined_purely?(module, name, arity, depth) do
     with {_, beam, _} <- :code.get_object_code(module),
          {:ok, {_, [debug_info: {_, :elixir_erl, {:elixir_v1, info, _}}]}} <-
            :beam_lib.chunks(beam, [:debug_info]),
-         {_, :def, _, [{_, [], [], body}]} <- List.keyfind(info.definitions, {name, 0}, 0) do
-      Macro.quoted_literal?(body)
+         {_, _, _, clauses} <- List.keyfind(info.definitions, {name, arity}, 0) do
+      bodies = for {_, _, _, body} <- clauses, do: body
+      Enum.all?(Macro.prewalker(bodies), &pure_node?(&1, module, depth - 1))
     else
       _ -> false
     end
   end
+
+  # Of expanded code, in which `Process.whereis/1` and its like have become functions of `:erlang`.
+  defp pure_node?({{:., _, [:erlang, name]}, _, arguments}, _module, _depth) do
+    kinds = [:guard_bif, :arith_op, :bool_op, :comp_op, :list_op]
+    name != :self and Enum.any?(kinds, &apply(:erl_internal, &1, [name, length(arguments)]))
+  end
+
+  defp pure_node?({{:., _, [other, name]}, _, arguments}, _module, depth) when is_atom(other),
+    do: listed?(other, name) or defined_purely?(other, name, length(arguments), depth)
+
+  defp pure_node?({form, _, arguments}, module, depth) when is_list(arguments) do
+    form in @plain_forms or
+      (is_atom(form) and defined_purely?(module, form, length(arguments), depth))
+  end
+
+  defp pure_node?(_literal_or_variable, _module, _depth), do: true
 
   # Each test file is compiled in a process of its own.
   def refuse, do: Process.put(__MODULE__, :refused)
