@@ -135,10 +135,14 @@ impl LookUp<'_> {
         let today = jiff::Timestamp::from_millisecond(self.now_unix_ms)
             .ok()?
             .strftime("%Y-%m-%d");
-        let mut text = format!(
-            "Today is {today} (UTC). {:.SITUATION_CHARS_MAX$}",
-            options.situation
-        );
+        let mut text = format!("Today is {today} (UTC).");
+        if !options.situation.is_empty() {
+            // after a compaction, this stands behind the summary of later work
+            text += &format!(
+                " The state before any work on this request:\n{:.SITUATION_CHARS_MAX$}",
+                options.situation
+            );
+        }
         for command in &options.must_pass {
             text +=
                 &format!("\nWhen you have answered, Aiex runs this, and it must pass: {command}");
@@ -311,7 +315,11 @@ impl LookUp<'_> {
         }
         let mut room = self.prompt_tokens / 4;
         let mut files: Vec<Shown> = Vec::new();
-        let first = "These files are as they are now.\n\n";
+        let first = if small.is_some() {
+            "These files are as they are now.\n\n"
+        } else {
+            "These files are as they were before any work on this request.\n\n"
+        };
         for (path, reason) in wanted.iter().take(FILES_MAX) {
             if room < FILE_TOKENS_MIN {
                 break;
