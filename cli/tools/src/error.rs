@@ -212,7 +212,10 @@ impl Error {
                 "see that `mix --version` works in the project; where Elixir lives in a container: \
                  aiex create grant prefix docker compose exec -T SERVICE"
             }
-            Self::NeedRefused { .. } | Self::Blocked { .. } => "do without it, or tell the user",
+            Self::NeedRefused { .. } => "do without it, or tell the user",
+            Self::Blocked { .. } => {
+                "if it names a condition, meet that; otherwise do without it, or tell the user"
+            }
             Self::Ungranted { .. } => "ask the policy's administrator",
             Self::ProgramMissing { .. } => "install Elixir and put it on the PATH",
             Self::NoMixProject { .. } => "create the project with `mix new` first",

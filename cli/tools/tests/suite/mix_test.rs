@@ -224,3 +224,18 @@ fn a_warm_vm_compiles_a_test_file_again_unless_it_computes_only_constants() {
             .any(|name| name == "pure")
     );
 }
+
+#[test]
+fn a_read_only_command_is_told_of_the_files_that_it_changed_and_not_of_touched_ones() {
+    let project = shop(None, &[]);
+    let code = r#"File.touch!("mix.exs", 1); File.write!("data/rates.csv", "2")"#;
+    let outcome = project.run(
+        "run_command",
+        serde_json::json!({"argv": ["mix", "run", "-e", code], "read_only": true}),
+    );
+    assert!(
+        outcome.output.contains("were discarded: data/rates.csv]"),
+        "{outcome:?}"
+    );
+    assert_eq!(project.text("data/rates.csv"), "1");
+}

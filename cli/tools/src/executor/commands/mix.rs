@@ -126,7 +126,7 @@ impl Executor {
         trail: &mut AccessLog,
     ) -> Result<MixAnswer> {
         let line = shown_line(request);
-        (self.progress)(&line);
+        (self.progress)(activity(request.verb, &line));
         let answer = match copy {
             None => self
                 .ask_resident(moment, request, &line)
@@ -337,7 +337,7 @@ impl Executor {
         };
         let progress = |said: &str| {
             if request.verb != Verb::Suite {
-                (self.progress)(&format!("{line}: {said}"));
+                (self.progress)(&format!("{}: {said}", activity(request.verb, line)));
             } else if said.starts_with(PROGRESS) {
                 (self.progress)(said);
             }
@@ -443,6 +443,22 @@ fn sandbox_signature(job: &Job) -> String {
 
 pub(super) fn ended() -> Error {
     Error::io("starting the project's VM", std::io::ErrorKind::BrokenPipe)
+}
+
+/// For a person, who would look for these verbs among Mix's tasks in vain.
+const fn activity(verb: Verb, line: &str) -> &str {
+    match verb {
+        Verb::Layout => "selecting the tests",
+        Verb::Migrations => "rehearsing the migrations",
+        Verb::Schemas => "reading the schemas",
+        Verb::Prepare
+        | Verb::Checkup
+        | Verb::Format
+        | Verb::Compile
+        | Verb::Test
+        | Verb::Suite
+        | Verb::Evaluate => line,
+    }
 }
 
 /// The line for the record of accesses.

@@ -1,6 +1,7 @@
 //! A throw-away copy of the project, for runs that must not see or touch the tree itself; removed when dropped.
 
 use std::{
+    collections::BTreeMap,
     fs::{self, File},
     os::unix::fs::{PermissionsExt, symlink},
     path::{Path, PathBuf},
@@ -14,12 +15,16 @@ use super::{
 };
 use crate::{
     Root,
+    compiled_modules::ReadFiles,
     error::{Error, Result},
     file_copy::{COPY_BYTES_MAX, copy_file, copy_tree, relative_link},
     path::WorkspacePath,
     sandbox::{Access, CONTAINER_FOLDER, Job, Mount, Tier},
     walk::{WalkFilter, walk},
 };
+
+/// `None` for a file that cannot be read.
+pub(super) type CopyHashes = BTreeMap<WorkspacePath, Option<u64>>;
 
 /// Files one copy may have.
 const COPY_FILES_MAX: usize = 50_000;
@@ -173,15 +178,25 @@ impl Copy {
 
     /// Changes with any file of it that Git does not ignore.
     pub(super) fn signature(&self) -> String {
-        let found = Root::open(&self.tree(), false)
-            .and_then(|root| walk(&root, &WorkspacePath::root(), WalkFilter::Sources));
-        crate::build_seed::signature(
-            found
-                .unwrap_or_default()
-                .files
-                .iter()
-                .map(|path| self.tree().join(path.as_str())),
-        )
+        let paths = self.sources().into_iter();
+        crate::build_seed::signature(paths.map(|path| self.tree().join(path.as_str())))
+    }
+
+    /// The content of the same files. Mix also touches files that it does not change.
+    pub(super) fn hashes(&self, read: &mut ReadFiles) -> CopyHashes {
+        let root = Root::open(&self.tree(), false).ok();
+        let hashed = self.sources().into_iter().map(|path| {
+            let hash = root.as_ref().and_then(|root| read.hash(root, &path));
+            (path, hash)
+        });
+        hashed.collect()
+    }
+
+    fn sources(&self) -> Vec<WorkspacePath> {
+        Root::open(&self.tree(), false)
+            .and_then(|root| walk(&root, &WorkspacePath::root(), WalkFilter::Sources))
+            .unwrap_or_default()
+            .files
     }
 
     fn is_elsewhere(&self) -> bool {

@@ -1,13 +1,13 @@
 //! `run_command` that nobody is asked about: the project is read-only, and it gets nothing that was granted.
 
-use std::path::Path;
+use std::{collections::BTreeSet, path::Path};
 
 use aiex_tool_calls::RunCommand;
 
 use super::{
     super::Executor,
     COMMAND_DEFAULT, CommandHistory,
-    project_copy::{Copy, CopyPurpose, NOT_WRITABLE},
+    project_copy::{Copy, CopyHashes, CopyPurpose, NOT_WRITABLE},
     sandbox_job_builder::Start,
 };
 use crate::{
@@ -98,12 +98,17 @@ impl Executor {
         job.env.extend(wanted.harmless_variables());
         self.lend_scratch(&mut job);
         let history = CommandHistory::lend(self, wanted, &mut job)?;
-        let before = copy.as_ref().map(Copy::signature);
+        let hashes = || {
+            copy.as_ref()
+                .map(|copy| copy.hashes(&mut self.read_files()))
+        };
+        let before = hashes().unwrap_or_default();
         let mut finished = history.finish(self.run_job(&wanted.argv.join(" "), &job))?;
         self.remark_on_programs(&parts, &mut finished);
-        if before != copy.as_ref().map(Copy::signature) {
-            finished
-                .remark("it is read-only, so its changes to the project's files were discarded");
+        if let Some(names) = changed(&before, &hashes().unwrap_or_default()) {
+            finished.remark(&format!(
+                "it is read-only, so its changes to the project's files were discarded: {names}"
+            ));
         } else if !finished.succeeded()
             && NOT_WRITABLE
                 .iter()
@@ -113,4 +118,13 @@ impl Executor {
         }
         Ok(finished)
     }
+}
+
+fn changed(before: &CopyHashes, after: &CopyHashes) -> Option<String> {
+    let paths = BTreeSet::from_iter(before.keys().chain(after.keys()));
+    let differing = paths
+        .into_iter()
+        .filter(|path| before.get(path) != after.get(path));
+    let names = Vec::from_iter(differing.map(WorkspacePath::as_str));
+    (!names.is_empty()).then(|| aiex_checkpoints::named(&names))
 }

@@ -28,6 +28,8 @@ use aiex_verification::{
 /// For all runs of a call: within the time that a node gives it.
 const CALL_LIMIT: Duration = Duration::from_secs(540);
 const OUTPUT_BYTES_MAX: usize = 16 << 10;
+/// Of ExUnit's own output, from Elixir 1.17 on.
+const FIRST_LINE: &str = "Running ExUnit with seed";
 
 impl Executor {
     pub(in crate::executor) fn run_existing_tests(
@@ -90,7 +92,7 @@ impl Executor {
                 "repaired",
                 &self.note_run(project, &ran, &Default::default()),
             ));
-            told.push(clip(answer.finished.combined(), OUTPUT_BYTES_MAX));
+            told.push(shown(&answer.finished.combined(), answer.status));
             if answer.status != VmStatus::Ok || ran.passed() == 0 {
                 self.memory().verified = Default::default();
                 return Ok((ToolStatus::Failed, told.join("\n"), None));
@@ -122,7 +124,7 @@ impl Executor {
 
     fn known_run(&self, tree: &str, project: &WorkspacePath, files: &[String]) -> Option<String> {
         let run = self.memory().verified.take_run(tree, project, files)?;
-        let output = clip(run.output, OUTPUT_BYTES_MAX);
+        let output = shown(&run.output, run.status);
         Some(format!(
             "{}\nfrom the last verdict, as no file has changed since; its output:\n{output}",
             run.tally.summary()
@@ -169,5 +171,24 @@ impl Executor {
             projects.entry(project).or_default().extend(inner);
         }
         Ok(projects)
+    }
+}
+
+/// What compiling has printed is no news when the tests pass.
+fn shown(output: &str, status: VmStatus) -> String {
+    let begins = output.find(FIRST_LINE).filter(|_| status == VmStatus::Ok);
+    clip(output[begins.unwrap_or(0)..].to_owned(), OUTPUT_BYTES_MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_run_that_fails_shows_its_compiling() {
+        let tests = "Running ExUnit with seed: 1\nprinted\n.";
+        let output = format!("Compiling 1 file\n[debug] a template\n{tests}");
+        assert_eq!(shown(&output, VmStatus::Ok), tests);
+        assert_eq!(shown(&output, VmStatus::TestsFailed), output);
     }
 }
