@@ -99,7 +99,8 @@ impl ChatBlock {
                 let shown = parts
                     .chunks(together)
                     .flat_map(|parts| folded(styled::themed(&parts.join("\n"), width)));
-                [styled::themed(heading, width), shown.collect()].concat()
+                let files = styled::themed(&files_line(parts), width);
+                [styled::themed(heading, width), shown.collect(), files].concat()
             }
             Self::Call {
                 heading,
@@ -145,6 +146,16 @@ pub(super) fn long_command(call: &ToolUse) -> Option<String> {
     headline(&call.name, &call.arguments)
         .ends_with('…')
         .then(|| Vec::from_iter(lines).join("\n"))
+}
+
+/// The end of a block stays on the screen when its first diffs do not.
+fn files_line(diffs: &[String]) -> String {
+    if !(2..=HUNKS_APART_MAX).contains(&diffs.len()) {
+        return String::new();
+    }
+    let headings = diffs.iter().filter_map(|diff| diff.lines().next());
+    let names = Vec::from_iter(headings.map(str::trim)).join(", ");
+    format!("  {} files: {names}", diffs.len())
 }
 
 fn asked(text: &str, by: &str, width: usize) -> Vec<Line<'static>> {

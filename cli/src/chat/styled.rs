@@ -119,6 +119,12 @@ impl Wrap {
             let shown: &str = if word.width() <= room { word } else { bare };
             return self.push(shown, style);
         }
+        // a path breaks behind a folder
+        if bare.find('/').is_some_and(|at| at + 1 < bare.len()) {
+            return word
+                .split_inclusive('/')
+                .for_each(|name| self.word(name, style));
+        }
         let (mut piece, mut columns) = (String::new(), 0);
         for letter in bare.chars() {
             if self.column + columns + letter.width().unwrap_or(0) > self.width {
@@ -175,6 +181,8 @@ mod tests {
             texts(&lines),
             ["  one two", "  three ", "  fourfiv", "  esix"]
         );
+        let path = wrapped(&Line::from("lib/shop/cart.ex"), 12, 0);
+        assert_eq!(texts(&path), ["lib/shop/", "cart.ex"]);
         let wide = wrapped(&Line::from("日本語の文"), 5, 0);
         assert_eq!(texts(&wide), ["日本", "語の", "文"]);
         assert_eq!(texts(&wrapped(&Line::from(""), 5, 0)), [""]);

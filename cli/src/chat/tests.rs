@@ -112,8 +112,11 @@ fn a_running_edit_shows_each_of_its_files() {
     for (seq, event) in (2..).zip(events) {
         chat.logs(seq, event);
     }
-    let picture = chat.picture(80, 80);
-    assert!(paths.iter().all(|path| picture.contains(path)), "{picture}");
+    let [high, low] = [80, 12].map(|height| chat.picture(80, height));
+    for path in paths {
+        assert_eq!(high.matches(path).count(), 2, "{high}");
+        assert!(low.contains(path), "{low}");
+    }
 }
 
 #[test]

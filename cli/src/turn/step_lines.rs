@@ -107,14 +107,19 @@ pub(crate) fn step_lines(
                 "denied" => ("denied".to_owned(), text.to_owned()),
                 _ => explained(tool, text, verdict.as_ref()),
             };
-            let heading = match status.as_str() {
-                "ok" if verdict.as_ref().is_some_and(|it| it.obstacle().is_some()) => format!(
-                    "{} {line}{}: not checked",
-                    theme.warning("!"),
-                    changed(changes, theme)
-                ),
-                "ok" => format!("{} {line}{}", theme.good("✓"), changed(changes, theme)),
-                "denied" => format!("{} {line}: {ended}", theme.warning("−")),
+            let shortfall = if text.starts_with(aiex_contract::NOT_APPLIED) {
+                Some("partly applied")
+            } else {
+                verdict
+                    .as_ref()
+                    .and_then(Verdict::obstacle)
+                    .map(|_| "not checked")
+            };
+            let counts = changed(changes, theme);
+            let heading = match (status.as_str(), shortfall) {
+                ("ok", Some(what)) => format!("{} {line}{counts}: {what}", theme.warning("!")),
+                ("ok", None) => format!("{} {line}{counts}", theme.good("✓")),
+                ("denied", _) => format!("{} {line}: {ended}", theme.warning("−")),
                 _ => format!("{} {line}: {ended}", theme.bad("✗")),
             };
             let mut lines = overwritten(accesses, theme);
@@ -271,6 +276,23 @@ mod tests {
             without_statements(output),
             "[200]\nSQL statements: 3\nlogs (1):\n1× slow"
         );
+    }
+
+    #[test]
+    fn an_edit_with_a_refused_part_gets_no_tick() {
+        let output = format!(
+            "{}the edit of b.ex\nchanged a.ex",
+            aiex_contract::NOT_APPLIED
+        );
+        let event = serde_json::json!({"type": "tool_call_finished", "turn": 1, "call_id": "c", "status": "ok",
+            "output": {"inline": output}, "changes": [], "accesses": []});
+        let call = ToolUse {
+            name: "edit_files".to_owned(),
+            arguments: "{}".to_owned(),
+        };
+        let event = serde_json::from_value(event).unwrap();
+        let lines = step_lines(&event, Some(&call), false, Theme { enabled: false }).unwrap();
+        assert!(lines.heading.starts_with("! ") && lines.heading.ends_with(": partly applied"));
     }
 
     #[test]
