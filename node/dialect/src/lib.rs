@@ -89,6 +89,7 @@ mod request_peek;
 mod sanitize_call_id;
 mod signature;
 mod stream_passthrough;
+mod stream_pieces;
 mod text_deltas;
 mod tier;
 mod token_count;
@@ -120,6 +121,7 @@ pub use request::{Effort, Extra, Function, OutputFormat, Request, Thinking, Tool
 pub use request_peek::{Glance, InputSize};
 pub use signature::Signature;
 pub use stream_passthrough::Relay;
+pub use stream_pieces::{StreamPiece, stream_pieces};
 pub use tier::Tier;
 pub use token_count::{output_limit, token_count};
 pub use tool_call_renaming::ToolNames;

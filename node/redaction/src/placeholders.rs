@@ -108,6 +108,11 @@ impl Placeholders {
             .then(|| self.find_names.replace_all(text, &self.secrets))
     }
 
+    /// True when more text could make a placeholder of this text's end.
+    pub fn may_begin_at_end(text: &str) -> bool {
+        !unfinished_placeholder(text).is_empty()
+    }
+
     /// Restores the next piece of a stream. What may be the beginning of a placeholder waits in `held`.
     pub fn restore_piece(&self, held: &mut String, piece: &str) -> String {
         let mut ready = std::mem::take(held) + piece;

@@ -1,32 +1,38 @@
 //! Puts secrets back into an answer for somebody's own tool.
 //!
-//! Steps wait while their text ends in what may begin a placeholder. Then the text is dealt out anew among their
-//! deltas, so a provider's own frames all stay, with every field that we do not know.
+//! Steps wait while a text in them ends in what may begin a placeholder. A text with a placeholder across its fragments
+//! then goes into the first of them, so a provider's own frames all stay, with every field that we do not know.
+
+#[cfg(test)]
+mod tests;
 
 use super::{TOOL_DATA, is_opaque, replace};
 use crate::{ClientStep, ClientSteps};
-use aiex_dialect::{Block, Event};
+use aiex_dialect::{Block, Event, StreamPiece, stream_pieces};
 use aiex_redaction::{Placeholders, rewrite_json_strings};
 use futures_util::{StreamExt, stream};
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
 
 /// Where the dialects have the pieces of a text or of arguments.
-const DELTA_FIELDS: [&str; 6] = [
+const DELTA_FIELDS: [&str; 7] = [
     "text",
     "content",
     "delta",
     "arguments",
+    "input",
     "partial_json",
     "refusal",
 ];
-const WAITING_STEPS_MAX: usize = 256;
+/// A text that has not gone on for so many steps has ended.
+const SILENT_STEPS_MAX: usize = 256;
+const WAITING_STEPS_MAX: usize = 4_096;
 
 pub(super) fn restore(steps: ClientSteps, placeholders: Placeholders) -> ClientSteps {
     let mut restorer = StreamRestorer {
         placeholders,
         waiting: Vec::new(),
-        deltas: VecDeque::new(),
-        held: String::new(),
+        texts: BTreeMap::new(),
+        blocks: 0,
         is_thinking: false,
     };
     let restored = steps
@@ -44,58 +50,81 @@ pub(super) fn restore(steps: ClientSteps, placeholders: Placeholders) -> ClientS
 
 struct StreamRestorer {
     placeholders: Placeholders,
-    waiting: Vec<ClientStep>,
-    /// The deltas of the waiting steps, as they came and as they go.
-    deltas: VecDeque<(String, String)>,
-    held: String,
+    waiting: Vec<(ClientStep, Vec<StreamPiece>)>,
+    /// What the waiting steps say, by [`StreamPiece::part_of`].
+    texts: BTreeMap<String, WaitingText>,
+    /// How many have begun in an answer of another dialect.
+    blocks: usize,
     is_thinking: bool,
+}
+
+#[derive(Default)]
+struct WaitingText {
+    joined: String,
+    /// What restoring each fragment by itself gives.
+    restored_singly: String,
+    last_step: usize,
 }
 
 impl StreamRestorer {
     fn take(&mut self, step: ClientStep) -> Vec<ClientStep> {
-        for event in step.events() {
-            match event {
-                Event::Delta(_)
-                    if self.is_thinking && matches!(step, ClientStep::Untouched { .. }) => {}
-                Event::Delta(text) if self.is_thinking => {
-                    self.deltas.push_back((text.clone(), text.clone()));
-                }
-                Event::Delta(text) => self.deltas.push_back((
-                    text.clone(),
-                    self.placeholders.restore_piece(&mut self.held, text),
-                )),
-                other => {
-                    self.end_text();
-                    self.is_thinking = matches!(other, Event::BlockStarted(Block::Thinking { .. }));
-                }
-            }
+        let pieces = match &step {
+            ClientStep::Untouched { bytes, .. } => stream_pieces(bytes),
+            ClientStep::Said(events) => self.pieces_of(events),
+        };
+        let now = self.waiting.len();
+        for piece in &pieces {
+            let text = self.texts.entry(piece.part_of.clone()).or_default();
+            let restored = self.placeholders.restore(&piece.text);
+            text.joined += &piece.text;
+            text.restored_singly += restored.as_ref().unwrap_or(&piece.text);
+            text.last_step = now;
         }
-        self.waiting.push(step);
-        match self.held.is_empty() || self.waiting.len() >= WAITING_STEPS_MAX {
-            true => self.release(),
-            false => Vec::new(),
+        self.waiting.push((step, pieces));
+        let is_unfinished = self.texts.values().any(|text| {
+            now - text.last_step < SILENT_STEPS_MAX && Placeholders::may_begin_at_end(&text.joined)
+        });
+        if is_unfinished && self.waiting.len() < WAITING_STEPS_MAX {
+            return Vec::new();
         }
+        self.release()
     }
 
-    fn end_text(&mut self) {
-        if let Some((_, last)) = self.deltas.back_mut() {
-            last.push_str(&std::mem::take(&mut self.held));
+    fn pieces_of(&mut self, events: &[Event]) -> Vec<StreamPiece> {
+        let mut pieces = Vec::new();
+        for event in events {
+            if let Event::BlockStarted(block) = event {
+                self.blocks += 1;
+                self.is_thinking = matches!(block, Block::Thinking { .. });
+            } else if let Event::Delta(text) = event
+                && !self.is_thinking
+            {
+                pieces.push(StreamPiece {
+                    part_of: self.blocks.to_string(),
+                    text: text.clone(),
+                });
+            }
         }
+        pieces
     }
 
     fn release(&mut self) -> Vec<ClientStep> {
-        self.end_text();
-        let (mut steps, mut deltas) = (
-            std::mem::take(&mut self.waiting),
-            std::mem::take(&mut self.deltas),
-        );
-        let mut dealt = |text: &str| {
-            deltas
-                .remove(deltas.iter().position(|(came, _)| came == text)?)
-                .map(|(_, goes)| goes)
-        };
-        for step in &mut steps {
-            match step {
+        let placeholders = &self.placeholders;
+        let texts = std::mem::take(&mut self.texts).into_iter();
+        let mut gathered = BTreeMap::from_iter(texts.filter_map(|(part_of, text)| {
+            let whole = placeholders.restore(&text.joined)?;
+            (whole != text.restored_singly).then_some((part_of, whole))
+        }));
+        let mut steps = Vec::new();
+        for (mut step, mut pieces) in std::mem::take(&mut self.waiting) {
+            let mut dealt = |text: &str| {
+                let piece = pieces.remove(pieces.iter().position(|piece| piece.text == text)?);
+                gathered
+                    .get_mut(&piece.part_of)
+                    .map(std::mem::take)
+                    .or_else(|| placeholders.restore(text))
+            };
+            match &mut step {
                 ClientStep::Said(events) => events.iter_mut().for_each(|event| {
                     if let Event::Delta(text) = event {
                         replace(text, &mut dealt);
@@ -106,15 +135,16 @@ impl StreamRestorer {
                         rewrite_json_strings(bytes, &TOOL_DATA, |field, text| match field.key {
                             _ if is_opaque(field) => None,
                             key if DELTA_FIELDS.contains(&key) => {
-                                dealt(text).or_else(|| self.placeholders.restore(text))
+                                dealt(text).or_else(|| placeholders.restore(text))
                             }
-                            _ => self.placeholders.restore(text),
+                            _ => placeholders.restore(text),
                         });
                     if let Some(changed) = changed {
                         *bytes = changed.into();
                     }
                 }
             }
+            steps.push(step);
         }
         steps
     }
