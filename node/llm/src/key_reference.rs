@@ -8,6 +8,7 @@ use secrecy::ExposeSecret;
 pub use secrecy::SecretString;
 use std::collections::BTreeMap;
 use std::str::FromStr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
 /// A reference to a secret, safe to print.
@@ -97,6 +98,7 @@ impl ProviderKeys {
 pub(crate) struct KeyFile {
     reference: SecretRef,
     key: RwLock<SecretString>,
+    is_unusable: AtomicBool,
 }
 
 impl KeyFile {
@@ -107,17 +109,30 @@ impl KeyFile {
             .clone()
     }
 
-    /// Reads the file again; true if it has another key. A missing or half-written file keeps the old one. Blocks.
-    pub(crate) fn reload(&self, secrets: &dyn SecretResolver) -> bool {
-        let is_new = |key: &SecretString| {
-            check_key(key).is_ok() && key.expose_secret() != self.key().expose_secret()
-        };
-        let Some(key) = secrets.resolve(&self.reference).ok().filter(is_new) else {
-            return false;
-        };
-        *self.key.write().unwrap_or_else(PoisonError::into_inner) = key;
-        true
+    /// Reads the file again. A missing or half-written file keeps the old key. Blocks.
+    pub(crate) fn reload(&self, secrets: &dyn SecretResolver) -> Reloaded {
+        let read = secrets
+            .resolve(&self.reference)
+            .and_then(|key| check_key(&key).map(|()| key));
+        let was_unusable = self.is_unusable.swap(read.is_err(), Ordering::Relaxed);
+        match read {
+            Err(why) if !was_unusable => Reloaded::BecameUnusable(why),
+            Ok(key) if key.expose_secret() != self.key().expose_secret() => {
+                *self.key.write().unwrap_or_else(PoisonError::into_inner) = key;
+                Reloaded::NewKey
+            }
+            Ok(_) | Err(_) => Reloaded::Unchanged,
+        }
     }
+}
+
+/// What reading a key's file again has found.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Reloaded {
+    Unchanged,
+    NewKey,
+    /// With the reason, which is safe to show.
+    BecameUnusable(String),
 }
 
 /// Where a provider takes its key from.
@@ -150,6 +165,7 @@ impl KeySource {
             SecretRef::File(_) => Self::File(Arc::new(KeyFile {
                 reference: parsed,
                 key: RwLock::new(key),
+                is_unusable: AtomicBool::new(false),
             })),
             SecretRef::Env(_) | SecretRef::Cluster(_) => Self::Fixed(key),
         })
@@ -189,6 +205,23 @@ mod tests {
         assert_eq!(check_key(&" sk-test\n".into()), Ok(()));
         let why = check_key(&"# my key\nsk-test".into()).unwrap_err();
         assert!(!why.contains("test"), "{why}");
+    }
+
+    #[test]
+    fn a_file_that_vanishes_is_reported_once_each_time() {
+        let there = |_: &SecretRef| Ok(SecretString::from("one"));
+        let gone = |_: &SecretRef| Err("it is missing".to_owned());
+        let source = KeySource::of("file:a", "k", &there, &ProviderKeys::default());
+        let Ok(KeySource::File(file)) = source else {
+            panic!("{source:?}");
+        };
+        for _ in 0..2 {
+            let reported = Reloaded::BecameUnusable("it is missing".to_owned());
+            assert_eq!(file.reload(&gone), reported);
+            assert_eq!(file.reload(&gone), Reloaded::Unchanged);
+            assert_eq!(file.key().expose_secret(), "one");
+            assert_eq!(file.reload(&there), Reloaded::Unchanged);
+        }
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! An idle node reads nothing.
 
 use super::GatewayState;
-use crate::key_reference::{KeyFile, SecretResolver, SecretString};
+use crate::key_reference::{KeyFile, Reloaded, SecretResolver, SecretString};
 use crate::tasks;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -71,14 +71,22 @@ fn read_all(gateway: &GatewayState) {
         return;
     };
     for (provider, file) in &gateway.key_files.files {
-        if file.reload(&**reader) {
-            gateway.change_scanner(|_| {});
-            gateway.key_files.changes.fetch_add(1, Ordering::Release);
-            let targets = gateway.targets.values();
-            targets
-                .filter(|it| it.provider.name() == provider)
-                .for_each(|it| it.resume());
-            tracing::info!(provider, "loaded a new provider API key from its file");
+        match file.reload(&**reader) {
+            Reloaded::Unchanged => {}
+            Reloaded::BecameUnusable(why) => tracing::warn!(
+                provider,
+                why,
+                "could not reload a provider's API key file; calls use the last key until the node restarts"
+            ),
+            Reloaded::NewKey => {
+                gateway.change_scanner(|_| {});
+                gateway.key_files.changes.fetch_add(1, Ordering::Release);
+                let targets = gateway.targets.values();
+                targets
+                    .filter(|it| it.provider.name() == provider)
+                    .for_each(|it| it.resume());
+                tracing::info!(provider, "loaded a new provider API key from its file");
+            }
         }
     }
 }
