@@ -116,9 +116,11 @@ impl LoginFile {
         }
     }
 
-    pub(crate) fn save(&self, login: &Login) -> Result<(), Error> {
+    /// Gives the login that it replaces.
+    pub(crate) fn save(&self, login: &Login) -> Result<Option<StoredLogin>, Error> {
         let _turn = self.lock()?;
-        self.write(StoredLogin::of(login)).map(drop)
+        let replaced = self.read().ok().flatten();
+        self.write(StoredLogin::of(login)).map(|_| replaced)
     }
 
     /// Removes the login, and returns its latest renewal if it has one.

@@ -1,8 +1,9 @@
 //! Login, renewal, group changes, revocation and expiry against the certified OpenID provider `oidc-provider`.
 
+use crate::security::console::fetch;
 use crate::security::harness::{Background, Company, WITHIN, Words, assert_has, text};
 use aiex_tests::{CommandLine, installed, run_to_end, wait_for_exit, wait_until};
-use anyhow::Result;
+use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use std::net::TcpListener;
 use std::process::Command;
@@ -139,6 +140,27 @@ fn a_login_ends_at_its_time_however_often_it_is_renewed() -> Result<()> {
     })?;
     assert_has(&ana.ends(3, "list sessions")?, "aiex login");
     Ok(())
+}
+
+#[test]
+fn a_console_link_and_a_replaced_login_end_without_a_renewal() -> Result<()> {
+    let (_provider, company) = IdentityProvider::start(1, "token_ms = 10000")?;
+    let ana = company.admin.clone().with_token(None);
+    login(&ana, "ana", "")?;
+    let replaced = text(&ana.json("show token")?["token"])?;
+    login(&ana, "ana", "")?;
+    let holder = ana.clone().with_token(Some(&replaced));
+    assert_has(&holder.ends(3, "list sessions")?, "revoked");
+
+    let link = text(&ana.json("open console --print")?["url"])?;
+    let form = format!("token={}", link.split_once('#').context("no ticket")?.1);
+    let (_, response) = fetch(&company, "", "/console/enter", &["-d", &form])?;
+    let cookie = response.split_once("__Host-aiex=").context("no cookie")?.1;
+    let token = cookie.split_once(';').context("no attributes")?.0;
+    assert_eq!(fetch(&company, token, "/console", &[])?.0, 200);
+    wait_until("the link ends with the login's token", WITHIN, || {
+        Ok(fetch(&company, token, "/console", &[])?.0 == 401)
+    })
 }
 
 #[test]

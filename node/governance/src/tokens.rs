@@ -414,6 +414,11 @@ fn ended(token: &TokenRecord, error: aiex_security::Error) -> Refusal {
             error.to_string(),
             "log in again: aiex login",
         ),
+        None if token.parent.is_some() && !workers::is_of_worker(token) => Refusal::new(
+            ErrorCode::Unauthenticated,
+            error.to_string(),
+            "sign in again; a link of `aiex open console` that was made from a login works only while aiex renews that login",
+        ),
         None => unbelieved(error),
     }
 }

@@ -95,6 +95,10 @@ impl TokenDirectory {
         } else if let Some(parent) = &token.parent {
             let parent = self.look_up(parent).await?;
             token.revoked |= parent.revoked;
+            // only a renewal asks the identity provider whether the account still exists
+            if parent.sign_on.is_some() {
+                token.expires_unix_ms = token.expires_unix_ms.min(parent.expires_unix_ms);
+            }
             token.roles.retain(|role| parent.roles.contains(role));
         }
         Ok(token)
