@@ -9,13 +9,15 @@ use tracing::Span;
 const SLOW_FROM_MS: u64 = 500;
 const KEPT: usize = 32;
 /// Calls that last for as long as their caller wants.
-const LONG_BY_NATURE: [&str; 6] = [
+const LONG_BY_NATURE: [&str; 7] = [
     "History/Watch",
     "Sessions/Attach",
     "Notes/Add",
     "Admin/Backup",
     "Cluster/InspectNode",
     "grpc.health",
+    // the streams between nodes
+    "peer",
 ];
 
 static CALLS: Mutex<VecDeque<SlowCall>> = Mutex::new(VecDeque::new());
