@@ -7,6 +7,7 @@ pub(crate) mod caller;
 pub(crate) mod cluster_service;
 pub(crate) mod conflict_service;
 pub(crate) mod history_service;
+pub(crate) mod import_buffer;
 pub(crate) mod key_service;
 pub(crate) mod node_keys_service;
 pub(crate) mod node_metrics_service;

@@ -3,6 +3,7 @@
 use crate::convert::budget::cost_to_wire;
 use crate::convert::event::event_to_wire;
 use crate::grpc::caller::{derived_session_id, permit, session_id};
+use crate::grpc::import_buffer::{ImportBuffer, ImportMemory};
 use crate::grpc::{history_service, note_service, session_stream};
 use crate::owner_routing::Way;
 use crate::relay::Caller;
@@ -23,13 +24,12 @@ use tonic::{Request, Response, Status, Streaming};
 
 /// Bytes of one chunk of an exported document.
 const CHUNK_BYTES: usize = 256 << 10;
-/// Most bytes of an imported document.
-const DOCUMENT_BYTES_MAX: usize = 256 << 20;
 
 /// Serves `aiex.v1.Sessions`.
 #[derive(Clone)]
 pub(crate) struct SessionService {
     pub(crate) services: Arc<Services>,
+    pub(crate) import_memory: ImportMemory,
 }
 
 impl Sessions for SessionService {
@@ -254,20 +254,9 @@ impl Sessions for SessionService {
     ) -> Result<Response<v1::SessionSummary>, Status> {
         let permit = permit(&request, SessionImport)?;
         let mut chunks = request.into_inner();
-        let mut document = Vec::new();
+        let mut buffer = ImportBuffer::new(self.import_memory.clone());
         while let Some(chunk) = chunks.message().await? {
-            if document.len() + chunk.data.len() > DOCUMENT_BYTES_MAX {
-                let message =
-                    format!("the session export is larger than {DOCUMENT_BYTES_MAX} bytes");
-                let code = aiex_proto::code::ErrorCode::LimitReached;
-                return Err(Refusal::new(
-                    code,
-                    message,
-                    "fork the session at an earlier event and export the fork",
-                )
-                .into());
-            }
-            document.extend_from_slice(&chunk.data);
+            buffer.push(&chunk.data)?;
         }
         let target = self
             .services
@@ -277,7 +266,7 @@ impl Sessions for SessionService {
         let summary = self
             .services
             .agent
-            .import(&permit, document, target)
+            .import(&permit, buffer.take_document(), target)
             .await
             .map_err(Refusal::from)?;
         Ok(Response::new(self.summary_to_wire(target, &summary)))
