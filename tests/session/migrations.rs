@@ -111,6 +111,23 @@ fn postgresql_says_what_each_migration_does_on_every_elixir() -> Result<()> {
 }
 
 #[test]
+fn statements_in_another_process_are_named_as_not_observed() -> Result<()> {
+    let (world, _postgres) = shop(Vec::new())?;
+    let (path, text) = migration(2, "select 7");
+    let call = "Shop.Repo.query!(\"select 7\")";
+    let in_task = format!("Task.await(Task.async(fn -> {call} end))");
+    world.write(&path, text.replace(call, &in_task))?;
+    let said = world.run(&["verify", "changes"])?.stdout;
+    ensure!(
+        said.matches("in other processes, such as: select 7")
+            .count()
+            == 1,
+        "{said}"
+    );
+    Ok(())
+}
+
+#[test]
 fn a_column_that_needs_an_empty_table_fails_the_turn() -> Result<()> {
     let (path, content) = migration(
         2,

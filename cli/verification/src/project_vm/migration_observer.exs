@@ -61,7 +61,7 @@ defmodule Aiex.MigrationObserver do
   # The events of `work`, each a name and its JSON.
   def collect(repo, work) do
     :ets.new(__MODULE__, [:named_table, :public, :ordered_set])
-    :ets.insert(__MODULE__, repo: repo)
+    :ets.insert(__MODULE__, repo: repo, caller: self())
 
     :telemetry.attach(
       __MODULE__,
@@ -217,6 +217,7 @@ defmodule Aiex.MigrationObserver do
     if defines?(:before_commit), do: call([:before_commit])
     Ecto.Migration.Runner.flush()
     Process.delete(__MODULE__)
+    :ets.delete(__MODULE__, :migrating)
     if get(:is_trial), do: throw(:tried)
     if get(:direction) == :down, do: throw({:schema, query(get(:repo), @schema)})
   end
@@ -230,24 +231,40 @@ defmodule Aiex.MigrationObserver do
 
   # Scan counters include earlier transactions, so the first look is from inside this one.
   defp begin do
-    unless Process.put(__MODULE__, true), do: event(:before, changes(get(:repo), :all))
+    unless Process.put(__MODULE__, true) do
+      :ets.insert(__MODULE__, migrating: self())
+      event(:before, changes(get(:repo), :all))
+    end
   end
 
   def seen(_event, _times, %{query: sql, result: result} = about, repo) do
-    if Process.get(__MODULE__) && !about[:options][:schema_migration] &&
-         sql not in ["begin", "commit", "rollback"] do
+    if !about[:options][:schema_migration] && sql not in ["begin", "commit", "rollback"] do
       {shown, rest} = String.split_at(sql, 4_000)
       sql = if rest == "", do: shown, else: shown <> "…"
 
-      case result do
-        {:ok, _} -> ran(repo, sql)
-        _ -> :ets.insert(__MODULE__, failed: sql)
+      cond do
+        !Process.get(__MODULE__) -> seen_elsewhere(sql)
+        match?({:ok, _}, result) -> ran(repo, sql)
+        true -> :ets.insert(__MODULE__, failed: sql)
       end
     end
   rescue
     error ->
       Process.delete(__MODULE__)
       tell(:not_observed, "its later statements: " <> Exception.message(error))
+  end
+
+  # Another process has another connection, whose locks are not the migration's. Ecto's caller
+  # only holds the migration lock. Said once for each migration.
+  defp seen_elsewhere(sql) do
+    with [migrating: process] <- :ets.lookup(__MODULE__, :migrating),
+         true <- self() not in [process, get(:caller)] and Process.alive?(process),
+         [_] <- :ets.take(__MODULE__, :migrating) do
+      tell(
+        :not_observed,
+        "its statements in other processes, such as: #{String.slice(sql, 0, 120)}"
+      )
+    end
   end
 
   defp ran(repo, sql) do
