@@ -84,6 +84,15 @@ impl GitState {
         Some(&self.head)
     }
 
+    /// True when `HEAD` has moved since, and no entry says how.
+    pub(crate) fn has_unlogged_move(&self, before: &Self) -> bool {
+        let is_logged = self
+            .reflog
+            .first()
+            .is_some_and(|entry| entry.commit == self.head);
+        self.head != before.head && self.head != EMPTY_TREE && !is_logged
+    }
+
     /// Where the rebase of this entry started from.
     fn onto(&self, entry: usize) -> Option<&str> {
         let start = self

@@ -207,3 +207,29 @@ fn a_fork_has_the_work_of_its_origin() {
         aiex_tools::BaseTree::whole([("new".to_owned(), None)].into())
     );
 }
+
+#[test]
+fn without_a_reflog_a_command_says_that_what_git_brought_counts() {
+    let project = Project::bare().in_session();
+    shell(&project, REPOSITORY);
+    shell(
+        &project,
+        "git config core.logAllRefUpdates false; rm -r .git/logs",
+    );
+    let call = project.call("run_command", &serde_json::json!({}));
+    let run = || {
+        shell(&project, "git switch -q main");
+        ToolOutcome {
+            status: ToolStatus::Ok,
+            output: String::new(),
+            accesses: Vec::new(),
+            changes: Vec::new(),
+            verdict: None,
+        }
+    };
+    let prepared = PreparedCall::of_own_command(Vec::new());
+    let (outcome, _) = project
+        .executor
+        .with_checkpoint(&call, Some(&prepared), run);
+    assert!(outcome.output.contains("reflog is off"), "{outcome:?}");
+}

@@ -9,7 +9,7 @@ use super::{
     read_git::{ProjectGit, output_of},
 };
 use crate::{
-    error::Result,
+    error::{Error, Result},
     git_events::{GitState, between},
     sandbox::Job,
 };
@@ -52,7 +52,11 @@ impl<'w> ProjectGit<'w> {
 impl GitWatch<'_> {
     /// `None` when Git has done nothing. Applying a stash leaves no trace, so it is looked for only on request.
     pub(in crate::executor) fn finish(&self, may_apply_stash: bool) -> Result<Option<GitReport>> {
-        let mut events = between(&self.before, &self.git.state(&self.job, self.began_unix_s)?);
+        let after = self.git.state(&self.job, self.began_unix_s)?;
+        if after.has_unlogged_move(&self.before) {
+            return Err(Error::NoReflog);
+        }
+        let mut events = between(&self.before, &after);
         let mut room = 0..if may_apply_stash { APPLIED_MAX } else { 0 };
         events.retain(|event| event.action != GitAction::MaybeApplied || room.next().is_some());
         if events
