@@ -3,6 +3,7 @@
 use crate::authors::{Authors, Evidence};
 use crate::error::{AtPath as _, Error};
 use crate::git_moves::GitMove;
+use crate::ignored_copies::COPIED;
 use crate::ignored_files::Overwritten;
 use crate::object_store::{ObjectId, Objects};
 use crate::records;
@@ -277,8 +278,10 @@ impl<'a> Checkpoints<'a> {
         }
         let (dropped, mut live) =
             retention.apply(&self.objects, &self.list()?, self.now_unix_ms)?;
-        let planned = fs::read(self.config.store.join(PLANNED)).unwrap_or_default();
-        live.extend(serde_json::from_slice::<Vec<ObjectId>>(&planned).unwrap_or_default());
+        for list in [PLANNED, COPIED] {
+            let named = fs::read(self.config.store.join(list)).unwrap_or_default();
+            live.extend(serde_json::from_slice::<Vec<ObjectId>>(&named).unwrap_or_default());
+        }
         dropped
             .into_iter()
             .try_for_each(|number| self.remove(number))?;

@@ -41,14 +41,7 @@ impl Checkpoints<'_> {
     /// As [`Self::begin`], for a step that may write anywhere. Ignored files near the top and small ones are kept first.
     pub fn begin_command(&mut self, label: &str, call_id: &str) -> Result<BegunCommand, Error> {
         let (mut watched, directories) = list(self.config);
-        watched.sort_by_cached_key(|(path, it)| (path.iter().count(), it.len()));
-        let mut room = KEPT_BYTES_MAX;
-        let fitting = watched.iter().filter(|(_, it)| {
-            let fits = !it.is_dir() && it.len() <= room.min(FILE_BYTES_MAX);
-            room -= if fits { it.len() } else { 0 };
-            fits
-        });
-        let mut kept = BTreeSet::from_iter(fitting.take(KEPT_FILES_MAX).map(|it| it.0.clone()));
+        let mut kept = fitting(&mut watched);
         let checkpoint = match self.begin(label, call_id, &kept) {
             // they must not cost the project its checkpoint
             Err(Error::TooLarge { .. }) if !kept.is_empty() => {
@@ -154,13 +147,25 @@ impl Checkpoints<'_> {
     }
 }
 
-fn is_unwritten(then: &Metadata, now: &Metadata) -> bool {
+/// Those within the limits.
+pub(crate) fn fitting(watched: &mut [(PathBuf, Metadata)]) -> BTreeSet<PathBuf> {
+    watched.sort_by_cached_key(|(path, it)| (path.iter().count(), it.len()));
+    let mut room = KEPT_BYTES_MAX;
+    let fitting = watched.iter().filter(|(_, it)| {
+        let fits = !it.is_dir() && it.len() <= room.min(FILE_BYTES_MAX);
+        room -= if fits { it.len() } else { 0 };
+        fits
+    });
+    BTreeSet::from_iter(fitting.take(KEPT_FILES_MAX).map(|it| it.0.clone()))
+}
+
+pub(crate) fn is_unwritten(then: &Metadata, now: &Metadata) -> bool {
     let stamp = |it: &Metadata| (it.ino(), it.len(), it.mtime(), it.mtime_nsec());
     stamp(then) == stamp(now)
 }
 
 /// The files and the directories that a plain scan leaves out, from the top down, without what is fetched or built.
-fn list(config: &Config) -> (Vec<(PathBuf, Metadata)>, Vec<PathBuf>) {
+pub(crate) fn list(config: &Config) -> (Vec<(PathBuf, Metadata)>, Vec<PathBuf>) {
     let (mut files, mut directories) = (Vec::new(), Vec::new());
     let mut waiting = VecDeque::from([(PathBuf::new(), Some(Directory::top(&config.root)))]);
     let mut entries = 0;

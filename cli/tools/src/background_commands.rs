@@ -71,7 +71,7 @@ impl BackgroundCommands {
                     .to_owned(),
             );
         }
-        lines.extend(self.writes().take_disabled());
+        lines.extend(self.writes().take_remarks());
         lines
     }
 

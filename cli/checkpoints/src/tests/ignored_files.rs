@@ -132,3 +132,35 @@ fn untouched_files_leave_no_checkpoint_and_a_worker_names_them() {
         paths(".env .envrc .idea tmp")
     );
 }
+
+#[test]
+fn what_tests_overwrite_is_kept_through_a_pruning_and_restored_on_request() {
+    let project = project();
+    project.write("tmp/CartTest/a/out", "old\n");
+    let copies = project.at(0).copy_ignored(&Default::default()).unwrap();
+    project.at(0).prune(Default::default()).unwrap();
+    project.write(".env", "overwritten\n");
+    project.write("tmp/CartTest/a/out", "written again\n");
+    project.write("tmp/log", "saved meanwhile\n");
+    fs::remove_dir_all(project.config.root.join(".idea")).unwrap();
+    let overwritten = project
+        .at(0)
+        .keep_overwritten("c", &copies, |path| !path.ends_with("log"))
+        .unwrap();
+    assert_eq!(
+        (overwritten.kept, overwritten.lost),
+        (paths(".env .idea/in/a.xml"), vec![])
+    );
+    let mut store = project.at(0);
+    let unasked = store.plan_undo(&work(), 1, TakeBackScope::Own).unwrap();
+    let left = Vec::from_iter(unasked.left.iter().map(|left| left.path.clone()));
+    assert_eq!(left, paths(".env"));
+    let plan = store
+        .plan_undo(&work(), 1, TakeBackScope::AlsoUnknown)
+        .unwrap();
+    store.carry_out(&plan, "", "").unwrap();
+    assert_eq!(
+        [".env", ".idea/in/a.xml", "tmp/log"].map(|path| project.read(path).unwrap()),
+        ["mine\n", "mine\n", "saved meanwhile\n"]
+    );
+}

@@ -2,14 +2,20 @@
 //! somebody else create meanwhile is left alone.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
+    fs,
     path::{Path, PathBuf},
 };
 
-use aiex_contract::Writers;
+use aiex_contract::{BY_COMMAND_ALONE, DURING_COMMAND, Writers};
 use aiex_project_files::is_fetched_or_built;
 
-use super::{Executor, agent_settings::AbsentSettings, inner_repositories::InnerRepositories};
+use super::{
+    Executor,
+    agent_settings::{AbsentSettings, is_agent_setting},
+    inner_repositories::InnerRepositories,
+};
+use crate::ToolOutcome;
 
 /// Made before the command starts.
 pub(super) struct BackgroundGuard {
@@ -18,6 +24,8 @@ pub(super) struct BackgroundGuard {
     repositories: Option<InnerRepositories>,
     /// Each `.git` that it has written. A harmless one may get its hooks later.
     written: BTreeSet<PathBuf>,
+    /// The texts that edits have given to agents' settings meanwhile, by their path from the project's top.
+    approved: BTreeMap<PathBuf, String>,
     /// A remark that stays true is made once.
     said: Vec<String>,
 }
@@ -29,8 +37,27 @@ impl BackgroundGuard {
             settings: AbsentSettings::of(&root),
             repositories: InnerRepositories::of(tools),
             written: BTreeSet::new(),
+            approved: BTreeMap::new(),
             said: Vec::new(),
             root,
+        }
+    }
+
+    pub(super) fn accept(&mut self, edit: &ToolOutcome) {
+        // a hook's or a test's write was not shown to anybody
+        let is_by_command = |path: &str| {
+            edit.accesses.iter().any(|access| {
+                access.path == path && [DURING_COMMAND, BY_COMMAND_ALONE].contains(&&*access.reason)
+            })
+        };
+        for change in &edit.changes {
+            if let Some(text) = &change.after
+                && is_agent_setting(change)
+                && !is_by_command(&change.path)
+            {
+                self.approved
+                    .insert(PathBuf::from(&change.path), text.clone());
+            }
         }
     }
 
@@ -39,7 +66,9 @@ impl BackgroundGuard {
         let root = &self.root;
         let mut remarks = self
             .settings
-            .only(root, |place| may_have_created(writers, root, place))
+            .only(root, |place| {
+                may_have_created(writers, root, place) && !is_approved(&self.approved, root, place)
+            })
             .put_aside(root);
         if let Some(repositories) = &self.repositories {
             let now = repositories.disable_planted(false, |git| {
@@ -55,6 +84,27 @@ impl BackgroundGuard {
     }
 }
 
+/// True when an edit has written into the place, and all that is there now is what edits wrote.
+fn is_approved(approved: &BTreeMap<PathBuf, String>, root: &Path, place: &Path) -> bool {
+    let found = root.join(place);
+    let has_link = place
+        .ancestors()
+        .any(|above| above != Path::new("") && root.join(above).is_symlink());
+    if has_link || !approved.keys().any(|path| path.starts_with(place)) {
+        return false;
+    }
+    if let Ok(mut entries) = fs::read_dir(&found) {
+        return entries.all(|entry| {
+            entry.is_ok_and(|entry| is_approved(approved, root, &place.join(entry.file_name())))
+        });
+    }
+    approved.get(place).is_some_and(|text| {
+        let has_size = |file: fs::Metadata| file.is_file() && file.len() == text.len() as u64;
+        found.metadata().is_ok_and(has_size)
+            && fs::read(&found).is_ok_and(|bytes| bytes == text.as_bytes())
+    })
+}
+
 fn may_have_created(writers: Option<&Writers>, root: &Path, place: &Path) -> bool {
     let Some(writers) = writers.filter(|writers| !writers.has_gaps) else {
         return true;
@@ -64,4 +114,35 @@ fn may_have_created(writers: Option<&Writers>, root: &Path, place: &Path) -> boo
         |above: &Path| is_fetched_or_built(&root.join(above), above.iter().count() == 1);
     written.any(|path| path.starts_with(place) || place.starts_with(path))
         || place.ancestors().skip(1).any(is_unwatched)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_a_watch_only_what_an_edit_wrote_stays() {
+        let project = tempfile::tempdir().unwrap();
+        let root = project.path();
+        let mut guard = BackgroundGuard {
+            root: root.to_owned(),
+            settings: AbsentSettings::of(root),
+            repositories: None,
+            written: BTreeSet::new(),
+            approved: BTreeMap::new(),
+            said: Vec::new(),
+        };
+        fs::create_dir(root.join(".codex")).unwrap();
+        for path in [".mcp.json", ".codex/config.toml"] {
+            fs::write(root.join(path), "{}").unwrap();
+            guard.approved.insert(path.into(), "{}".to_owned());
+        }
+        assert_eq!(guard.look(None), [""; 0]);
+
+        for path in [".mcp.json", ".codex/hooks.json"] {
+            fs::write(root.join(path), "[]").unwrap();
+        }
+        assert_eq!(guard.look(None).len(), 2);
+        assert!(!root.join(".mcp.json").exists() && !root.join(".codex").exists());
+    }
 }

@@ -2,12 +2,15 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
-use aiex_checkpoints::{Checkpoints, Config, Error, ObjectId, TakeBackScope, WorkStep};
+use aiex_checkpoints::{
+    Checkpoints, Config, Error, IgnoredCopies, ObjectId, Overwritten, TakeBackScope, WorkStep,
+};
 use aiex_contract::Writers;
 use serde::{Deserialize, Serialize};
 
 use super::{background_guard::BackgroundGuard, session_record::SessionRecord};
 use crate::{
+    ToolOutcome,
     clock::today_ms,
     sandbox::{BackgroundProcess, WriteWatch},
 };
@@ -21,6 +24,51 @@ pub(crate) struct BackgroundWrites {
     unnamed: BTreeSet<PathBuf>,
     /// The same for remarks on settings and repositories that were disabled.
     disabled: Vec<String>,
+    ignored: IgnoredFiles,
+}
+
+/// A server rewrites its log and its assets all the time, so only the first write to each file is kept and named.
+#[derive(Default)]
+struct IgnoredFiles {
+    copies: IgnoredCopies,
+    overwritten: BTreeSet<PathBuf>,
+    unnamed: Overwritten,
+}
+
+impl IgnoredFiles {
+    fn keep(
+        &mut self,
+        store: &mut Checkpoints<'_>,
+        call_id: &str,
+        writers: Option<&Writers>,
+    ) -> Result<(), Error> {
+        let found = store.keep_overwritten(call_id, &self.copies, |path| {
+            writers.is_none_or(|writers| writers.may_have_written(path))
+        })?;
+        self.overwritten
+            .extend(found.kept.iter().chain(&found.lost).cloned());
+        self.unnamed.kept.extend(found.kept);
+        self.unnamed.lost.extend(found.lost);
+        Ok(())
+    }
+
+    fn copy(&mut self, store: &mut Checkpoints<'_>) -> Result<(), Error> {
+        self.copies = store.copy_ignored(&self.overwritten)?;
+        Ok(())
+    }
+
+    fn take_notices(&mut self) -> Vec<String> {
+        let Overwritten { kept, lost } = std::mem::take(&mut self.unnamed);
+        let fates = [
+            (kept, "which `aiex undo --also-unknown` can restore"),
+            (lost, "of which no copy was kept"),
+        ];
+        let changed = fates.into_iter().filter(|(paths, _)| !paths.is_empty());
+        Vec::from_iter(changed.map(|(paths, fate)| {
+            let names = aiex_checkpoints::named(&paths);
+            format!("ignored files that changed while a background command ran, {fate}: {names}")
+        }))
+    }
 }
 
 struct WatchedCommand {
@@ -62,14 +110,31 @@ impl BackgroundWrites {
     }
 
     /// Before a call that starts a command.
-    pub(super) fn mark(&self, call_id: &str) {
+    pub(super) fn mark(&mut self, call_id: &str) {
+        let mut ignored = std::mem::take(&mut self.ignored);
+        ignored.overwritten.retain(|_| self.is_active());
         self.attempt(|store, record| {
+            ignored.copy(store)?;
             record.set_background_mark(Some(&BackgroundMark {
                 call_id: call_id.to_owned(),
                 tree: store.present(None)?,
             }));
             Ok(false)
         });
+        self.ignored = ignored;
+    }
+
+    /// After an edit. What it wrote was approved, so the commands' guards leave it.
+    pub(super) fn accept(&mut self, edit: &ToolOutcome) {
+        for command in &mut self.commands {
+            command.guard.accept(edit);
+        }
+    }
+
+    /// Since the last record, as far as the commands are watched.
+    pub(super) fn written_by_commands(&self) -> BTreeSet<PathBuf> {
+        let watched = self.writers(WriteWatch::peek).into_iter().flatten();
+        watched.flat_map(|writers| writers.alone).collect()
     }
 
     /// Makes a step of what was written since the last time; true when there was some.
@@ -97,6 +162,7 @@ impl BackgroundWrites {
             return false;
         };
         let mut written = Vec::new();
+        let mut ignored = std::mem::take(&mut self.ignored);
         let has_written = self.attempt(|store, record| {
             let next = BackgroundMark {
                 tree: store.present(None)?,
@@ -109,6 +175,7 @@ impl BackgroundWrites {
             let kept = if writers.is_none() && call_id.is_some() {
                 None
             } else {
+                ignored.keep(store, &next.call_id, writers.as_ref())?;
                 store.keep_background(&next.call_id, [mark.tree, next.tree], writers.as_ref())?
             };
             if let Some((kept, paths)) = &kept {
@@ -123,9 +190,14 @@ impl BackgroundWrites {
                     }),
                 );
             }
-            record.set_background_mark(have_ended.contains(&false).then_some(&next));
+            let goes_on = have_ended.contains(&false);
+            if goes_on {
+                ignored.copy(store)?;
+            }
+            record.set_background_mark(goes_on.then_some(&next));
             Ok(kept.is_some())
         });
+        self.ignored = ignored;
         let mut have_ended = have_ended.into_iter();
         self.commands.retain(|_| have_ended.next() != Some(true));
         self.unnamed.extend(written);
@@ -136,15 +208,18 @@ impl BackgroundWrites {
     pub(super) fn take_notice(&mut self) -> Option<String> {
         let paths = Vec::from_iter(std::mem::take(&mut self.unnamed));
         let names = aiex_checkpoints::named(&paths);
-        let mut notices = self.take_disabled();
+        let mut notices = self.take_remarks();
         notices.extend(
             (!paths.is_empty()).then(|| format!("changed while a background command ran: {names}")),
         );
         (!notices.is_empty()).then(|| notices.join("; "))
     }
 
-    pub(crate) fn take_disabled(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.disabled)
+    /// On what was disabled, and on ignored files.
+    pub(crate) fn take_remarks(&mut self) -> Vec<String> {
+        let mut remarks = std::mem::take(&mut self.disabled);
+        remarks.extend(self.ignored.take_notices());
+        remarks
     }
 
     fn writers(&self, read: fn(&WriteWatch) -> Option<Writers>) -> Vec<Option<Writers>> {

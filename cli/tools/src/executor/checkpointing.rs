@@ -1,7 +1,10 @@
 //! Puts a checkpoint around every call that may change the tree. A store that fails costs the checkpoint, not the call.
 
+use std::path::PathBuf;
+
 use aiex_checkpoints::{
-    Checkpoint, Checkpoints, Config, Error, Evidence, Overwritten, TakeBackScope, WorkStep, named,
+    Checkpoint, Checkpoints, Config, Error, Evidence, IgnoredCopies, Overwritten, TakeBackScope,
+    WorkStep, named,
 };
 use aiex_contract::{DURING_COMMAND, FileAccess, IGNORED_KEPT, NO_COPY_KEPT, Need, PlannedEffect};
 use aiex_tool_calls::{Commit, Effect, Evaluate, FetchPage, RunTests, Tool, effect_of, headline};
@@ -50,6 +53,9 @@ impl Executor {
         } else {
             (run(), None)
         };
+        if effect_of(&call.name) == Some(Effect::Write) {
+            self.background.writes().accept(&outcome);
+        }
         let has_written = self
             .background
             .writes()
@@ -149,13 +155,16 @@ impl CheckpointedCall<'_> {
             },
         );
         let paths = paths.into_iter().map(Into::into).collect();
-        let begun = self
-            .open()
-            .and_then(|mut store| store.begin(&self.label(), &self.call.call_id, &paths));
+        // its hooks and its verdict's tests may write any other
+        let mut ignored = IgnoredCopies::default();
+        let begun = self.open().and_then(|mut store| {
+            ignored = store.copy_ignored(&paths)?;
+            store.begin(&self.label(), &self.call.call_id, &paths)
+        });
         begun
             .iter()
             .for_each(|begun| self.note(begun, Some(TakeBackScope::AlsoUnknown)));
-        let outcome = self
+        let mut outcome = self
             .refusal_without(begun.as_ref().err())
             .unwrap_or_else(run);
         let writers = self.tools.take_writers();
@@ -175,9 +184,30 @@ impl CheckpointedCall<'_> {
                 TakeBackScope::Own
             };
             self.note(&begun, kept.as_ref().map(|_| scope));
+            self.keep_ignored(&ignored, &mut outcome)?;
             Ok(kept.is_some())
         });
         (outcome, kept)
+    }
+
+    fn keep_ignored(&self, copies: &IgnoredCopies, outcome: &mut ToolOutcome) -> Result<(), Error> {
+        let mut others = self.tools.background.writes().written_by_commands();
+        others.extend(
+            outcome
+                .changes
+                .iter()
+                .map(|change| PathBuf::from(&change.path)),
+        );
+        let overwritten = self
+            .open()?
+            .keep_overwritten(&self.call.call_id, copies, |path| !others.contains(path))?;
+        record(
+            outcome,
+            &overwritten,
+            self.store,
+            "aiex undo --also-unknown",
+        );
+        Ok(())
     }
 
     fn of_command(&self, run: impl FnOnce() -> ToolOutcome) -> CheckpointedOutcome {
@@ -212,7 +242,7 @@ impl CheckpointedCall<'_> {
                 ..evidence(&outcome)
             };
             let overwritten = store.finish_command(&begun, evidence)?;
-            record(&mut outcome, &overwritten, self.store);
+            record(&mut outcome, &overwritten, self.store, "aiex undo");
             let Ok(kept) = store.read(begun.checkpoint.number) else {
                 self.note(&begun.checkpoint, None);
                 return Ok(false);
@@ -294,17 +324,17 @@ fn evidence(outcome: &ToolOutcome) -> Evidence<'_> {
 }
 
 /// Only names go into the session; contents stay on this machine.
-fn record(outcome: &mut ToolOutcome, overwritten: &Overwritten, config: &Config) {
+fn record(outcome: &mut ToolOutcome, overwritten: &Overwritten, config: &Config, undo: &str) {
     for (paths, reason, fate) in [
         (
             &overwritten.kept,
             IGNORED_KEPT,
-            "ignored files, which `aiex undo` can restore",
+            format!("ignored files, which `{undo}` can restore"),
         ),
         (
             &overwritten.lost,
             NO_COPY_KEPT,
-            "files that cannot be restored",
+            "files that cannot be restored".to_owned(),
         ),
     ] {
         if !paths.is_empty() {

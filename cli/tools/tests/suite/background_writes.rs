@@ -69,3 +69,21 @@ fn a_late_write_is_named_once() {
     assert!(warning().unwrap().ends_with("background command ran: late"));
     assert_eq!(warning(), None);
 }
+
+#[test]
+fn an_ignored_file_that_it_overwrites_is_kept_and_is_no_work() {
+    let project = Project::bare().in_session();
+    project.put(".gitignore", "/.env\n/go");
+    project.put(".env", "mine");
+    let script = "until [ -e go ]; do sleep 0.05; done; echo overwritten > .env";
+    project.run(
+        "run_command",
+        json!({"argv": ["sh", "-c", script], "background": true}),
+    );
+    project.put("go", "");
+    let call = project.call("read_output", &json!({"id": 1, "wait_ms": 60_000}));
+    let run = || project.executor.run(&call);
+    let warning = project.executor.with_checkpoint(&call, None, run).1;
+    assert!(warning.unwrap().ends_with("can restore: .env"));
+    assert_eq!(work(&project), [""; 0]);
+}

@@ -33,6 +33,21 @@ fn not_by_a_test_of_a_verdict() {
     assert!(outcome.output.contains("sandbox failed"), "{outcome:?}");
 }
 
+#[test]
+fn an_ignored_file_that_a_test_overwrites_is_kept() {
+    let project = shop(
+        None,
+        &[("overwrites", r#"File.write!(".env", "overwritten")"#)],
+    );
+    project.put(".gitignore", "/_build\n/.env\n");
+    project.put(".env", "mine");
+    let outcome = project.in_session().run(
+        "write_file",
+        json!({"path": "lib/new.ex", "content": "defmodule New do\nend\n"}),
+    );
+    assert!(outcome.output.contains("can restore: .env]"), "{outcome:?}");
+}
+
 /// It writes only once the call has returned, and the person has made a repository of their own.
 const PLANTS_LATE: &str = "until [ -e go ]; do sleep 0.05; done; \
     git init -q hooked; echo true > hooked/.git/hooks/pre-commit; chmod +x hooked/.git/hooks/pre-commit; \
