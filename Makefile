@@ -80,7 +80,7 @@ check: ## all formatters, linters and type checkers, and that every test is run;
 	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
 	$(KUBE) ruff check --no-cache --select E4,E7,E9,F . $$(git grep -l '^#!.*python')
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
-		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary tests/bench/{evaluate,verify} tests/release_check
+		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary tests/bench/{evaluate,verify,plot_commits} tests/release_check
 	$(KUBE) mypy --strict --cache-dir $(AIEX_CACHE)/mypy tests/app
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
