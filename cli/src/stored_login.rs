@@ -116,11 +116,9 @@ impl LoginFile {
         }
     }
 
-    /// Gives the login that it replaces.
-    pub(crate) fn save(&self, login: &Login) -> Result<Option<StoredLogin>, Error> {
+    pub(crate) fn save(&self, login: &Login) -> Result<(), Error> {
         let _turn = self.lock()?;
-        let replaced = self.read().ok().flatten();
-        self.write(StoredLogin::of(login)).map(|_| replaced)
+        self.write(StoredLogin::of(login)).map(drop)
     }
 
     /// Removes the login, and returns its latest renewal if it has one.

@@ -2,7 +2,6 @@
 
 pub(super) mod browser_callback;
 
-use crate::environment::now_unix_ms;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, client_config};
@@ -54,16 +53,7 @@ pub(super) fn login(
         };
         tokio::time::timeout(PATIENCE, flow).await.map_err(late)?
     })?;
-    // a CI job may have handed its earlier token to another step
-    let replaced = file.save(&login)?.filter(|_| !id_token_stdin);
-    if let Some(replaced) = replaced.filter(|replaced| replaced.expires_unix_ms > now_unix_ms())
-        && let Err(error) = revoke(invocation, &file, &replaced.token)
-        && !is_final(&error)
-    {
-        output.warn(&printable(&format!(
-            "your earlier login could not be revoked, and is valid until its token expires: {error}"
-        )));
-    }
+    file.save(&login)?;
     let Login {
         user, roles, team, ..
     } = &login;
@@ -94,7 +84,14 @@ pub(super) fn logout(invocation: &Invocation) -> Result<Exit, Error> {
         .current()
         .transpose()
         .ok_or_else(no_login)?
-        .and_then(|login| revoke(invocation, &file, &login.token));
+        .and_then(|login| {
+            invocation.block_on(async {
+                let client = file.route(Some(&login.token))?.connect().await?;
+                let token_id = client.who_am_i(WhoAmIRequest {}).await?.token_id;
+                client.revoke_token(RevokeTokenRequest { token_id }).await?;
+                Ok(())
+            })
+        });
     let renewal = file.remove()?;
     let failure = revoked.err().filter(|error| !is_final(error));
     if let Some(error) = &failure {
@@ -117,15 +114,6 @@ pub(super) fn show_token(invocation: &Invocation) -> Result<Exit, Error> {
         |_| login.token.clone(),
     )?;
     Ok(Exit::Done)
-}
-
-fn revoke(invocation: &Invocation, file: &LoginFile, token: &str) -> Result<(), Error> {
-    invocation.block_on(async {
-        let client = file.route(Some(token))?.connect().await?;
-        let token_id = client.who_am_i(WhoAmIRequest {}).await?.token_id;
-        client.revoke_token(RevokeTokenRequest { token_id }).await?;
-        Ok(())
-    })
 }
 
 /// Only warns on failure: the login is already gone from this machine.

@@ -5,13 +5,13 @@
 use crate::frames::{Frames, Framing};
 use serde_json::Value;
 
-/// One fragment.
+/// One fragment, or the end of a text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StreamPiece {
     /// The same for all fragments of one text, or of one call's arguments.
     pub part_of: String,
-    /// Never empty.
-    pub text: String,
+    /// Never empty. `None` says that nothing more follows.
+    pub text: Option<String>,
 }
 
 /// The fragments in whole server-sent events of any dialect. What cannot be read has none.
@@ -49,18 +49,18 @@ impl Pieces {
                 let part_of = format!("{number} call {}", index_of(call));
                 self.add(part_of.clone(), &call["function"]["arguments"]);
                 self.add(part_of, &call["custom"]["input"]);
+                self.end(format!("{number} content"));
             }
         }
     }
 
     fn of_responses(&mut self, frame: &Value) {
         let kind = frame["type"].as_str().unwrap_or_default();
+        let part_of = format!("{} {}", frame["output_index"], frame["content_index"]);
         if kind.ends_with(".delta") && !kind.contains("reasoning") {
-            let part_of = format!(
-                "{kind} {} {}",
-                frame["output_index"], frame["content_index"]
-            );
             self.add(part_of, &frame["delta"]);
+        } else if kind.ends_with(".done") {
+            self.end(part_of);
         }
     }
 
@@ -69,6 +69,8 @@ impl Pieces {
             for field in ["text", "partial_json"] {
                 self.add(index_of(frame).to_string(), &frame["delta"][field]);
             }
+        } else if frame["type"] == "content_block_stop" {
+            self.end(index_of(frame).to_string());
         }
     }
 
@@ -77,15 +79,25 @@ impl Pieces {
             for part in items(&candidate["content"]["parts"]).filter(|part| part["thought"] != true)
             {
                 self.add(index_of(candidate).to_string(), &part["text"]);
+                if part["functionCall"].is_object() {
+                    self.end(index_of(candidate).to_string());
+                }
             }
         }
+    }
+
+    fn end(&mut self, part_of: String) {
+        self.0.push(StreamPiece {
+            part_of,
+            text: None,
+        });
     }
 
     fn add(&mut self, part_of: String, text: &Value) {
         if let Some(text) = text.as_str().filter(|text| !text.is_empty()) {
             self.0.push(StreamPiece {
                 part_of,
-                text: text.to_owned(),
+                text: Some(text.to_owned()),
             });
         }
     }

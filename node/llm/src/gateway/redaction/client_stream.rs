@@ -63,7 +63,8 @@ struct WaitingText {
     joined: String,
     /// What restoring each fragment by itself gives.
     restored_singly: String,
-    last_step: usize,
+    /// `None` once it has ended.
+    last_step: Option<usize>,
 }
 
 impl StreamRestorer {
@@ -75,14 +76,21 @@ impl StreamRestorer {
         let now = self.waiting.len();
         for piece in &pieces {
             let text = self.texts.entry(piece.part_of.clone()).or_default();
-            let restored = self.placeholders.restore(&piece.text);
-            text.joined += &piece.text;
-            text.restored_singly += restored.as_ref().unwrap_or(&piece.text);
-            text.last_step = now;
+            text.last_step = piece.text.as_ref().map(|_| now);
+            if let Some(fragment) = &piece.text {
+                text.joined += fragment;
+                text.restored_singly += self
+                    .placeholders
+                    .restore(fragment)
+                    .as_ref()
+                    .unwrap_or(fragment);
+            }
         }
         self.waiting.push((step, pieces));
         let is_unfinished = self.texts.values().any(|text| {
-            now - text.last_step < SILENT_STEPS_MAX && Placeholders::may_begin_at_end(&text.joined)
+            text.last_step
+                .is_some_and(|last| now - last < SILENT_STEPS_MAX)
+                && Placeholders::may_begin_at_end(&text.joined)
         });
         if is_unfinished && self.waiting.len() < WAITING_STEPS_MAX {
             return Vec::new();
@@ -96,14 +104,16 @@ impl StreamRestorer {
             if let Event::BlockStarted(block) = event {
                 self.blocks += 1;
                 self.is_thinking = matches!(block, Block::Thinking { .. });
-            } else if let Event::Delta(text) = event
-                && !self.is_thinking
-            {
-                pieces.push(StreamPiece {
-                    part_of: self.blocks.to_string(),
-                    text: text.clone(),
-                });
             }
+            let text = match event {
+                Event::Delta(text) if !self.is_thinking => Some(text.clone()),
+                Event::BlockEnded => None,
+                _ => continue,
+            };
+            pieces.push(StreamPiece {
+                part_of: self.blocks.to_string(),
+                text,
+            });
         }
         pieces
     }
@@ -118,7 +128,11 @@ impl StreamRestorer {
         let mut steps = Vec::new();
         for (mut step, mut pieces) in std::mem::take(&mut self.waiting) {
             let mut dealt = |text: &str| {
-                let piece = pieces.remove(pieces.iter().position(|piece| piece.text == text)?);
+                let piece = pieces.remove(
+                    pieces
+                        .iter()
+                        .position(|piece| piece.text.as_deref() == Some(text))?,
+                );
                 gathered
                     .get_mut(&piece.part_of)
                     .map(std::mem::take)

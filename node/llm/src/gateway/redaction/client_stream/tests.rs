@@ -84,3 +84,20 @@ async fn calls_of_custom_tools() {
     )
     .await;
 }
+
+#[test]
+fn a_text_that_has_ended_holds_nothing_back() {
+    let frames = [
+        json!({"type": "content_block_delta", "index": 0, "delta": {"text": "grade A"}}),
+        json!({"type": "content_block_stop", "index": 0}),
+    ];
+    let sent = frames.map(|frame| {
+        Ok(ClientStep::Untouched {
+            bytes: format!("data: {frame}\n\n").into(),
+            events: Vec::new(),
+        })
+    });
+    let open = stream::iter(sent).chain(stream::pending());
+    let received = restore(open.boxed(), placeholders()).take(2).count();
+    assert_eq!(futures_util::FutureExt::now_or_never(received), Some(2));
+}
