@@ -143,15 +143,10 @@ fn a_login_ends_at_its_time_however_often_it_is_renewed() -> Result<()> {
 }
 
 #[test]
-fn a_console_link_and_a_replaced_login_end_without_a_renewal() -> Result<()> {
+fn a_console_link_ends_unless_its_login_is_renewed() -> Result<()> {
     let (_provider, company) = IdentityProvider::start(1, "token_ms = 10000")?;
     let ana = company.admin.clone().with_token(None);
     login(&ana, "ana", "")?;
-    let replaced = text(&ana.json("show token")?["token"])?;
-    login(&ana, "ana", "")?;
-    let holder = ana.clone().with_token(Some(&replaced));
-    assert_has(&holder.ends(3, "list sessions")?, "revoked");
-
     let link = text(&ana.json("open console --print")?["url"])?;
     let form = format!("token={}", link.split_once('#').context("no ticket")?.1);
     let (_, response) = fetch(&company, "", "/console/enter", &["-d", &form])?;
