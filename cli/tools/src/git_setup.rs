@@ -28,6 +28,8 @@ pub(crate) struct GitSetup {
     pub(crate) top: PathBuf,
     settings: Vec<GitSetting>,
     hooks: PathBuf,
+    /// The files that settings include, whether they exist or not.
+    included: Vec<PathBuf>,
 }
 
 impl GitSetup {
@@ -50,7 +52,15 @@ impl GitSetup {
             top,
             settings,
             hooks,
+            included: Vec::new(),
         };
+        setup.included = Vec::from_iter(setup.matching("include.path includeif.*.path").map(
+            |include| {
+                include
+                    .file
+                    .with_file_name(from_home(&include.value, variables))
+            },
+        ));
         if let Some(named) = setup.value("core.hookspath") {
             setup.hooks = setup.top.join(from_home(named, variables));
         }
@@ -114,9 +124,7 @@ impl GitSetup {
     /// The real paths of the hooks and of the files with settings. Some projects keep them in the working tree.
     pub(crate) fn places(&self) -> Vec<PathBuf> {
         // an empty file gives no setting
-        let included = self
-            .matching("include.path includeif.*.path")
-            .map(|it| it.file.with_file_name(&it.value));
+        let included = self.included.iter().cloned();
         let mut named = Vec::from_iter(
             self.settings
                 .iter()
@@ -129,6 +137,24 @@ impl GitSetup {
             .into_iter()
             .flat_map(|it| it.canonicalize())
             .chain(self.hooks(&["any"]).into_iter().map(|it| it.1))
+            .collect()
+    }
+
+    /// Where Git looks for hooks or settings, and there are none yet.
+    pub(crate) fn absent_places(&self) -> Vec<PathBuf> {
+        let real = |place: &PathBuf| {
+            let above = place.ancestors().find(|above| above.exists())?;
+            Some(
+                above
+                    .canonicalize()
+                    .ok()?
+                    .join(place.strip_prefix(above).ok()?),
+            )
+        };
+        let named = self.included.iter().chain([&self.hooks]);
+        named
+            .filter(|place| !place.exists())
+            .filter_map(real)
             .collect()
     }
 

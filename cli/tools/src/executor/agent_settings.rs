@@ -56,6 +56,16 @@ impl AbsentSettings {
         Self(places(root).filter(|place| !place.exists()).collect())
     }
 
+    /// With those that Git would run or read.
+    pub(super) fn with(mut self, of_git: Vec<PathBuf>) -> Self {
+        self.0.extend(of_git);
+        self
+    }
+
+    pub(super) fn covers(&self, path: &Path) -> bool {
+        self.0.iter().any(|place| path.starts_with(place))
+    }
+
     /// `is_wanted` gets each path from the project's top.
     pub(super) fn only(&self, root: &Path, is_wanted: impl Fn(&Path) -> bool) -> Self {
         let is_wanted = |place: &&PathBuf| place.strip_prefix(root).is_ok_and(&is_wanted);
@@ -80,10 +90,10 @@ impl AbsentSettings {
                 .unwrap_or_default();
             let done = fs::rename(place, aside).map_or_else(
                 |error| format!("renaming it failed, so check it: {error}"),
-                |()| format!("it was renamed to end in {ASIDE}; write_file asks the user"),
+                |()| format!("it was renamed to end in {ASIDE}; use write_file"),
             );
             format!(
-                "{} tells an agent what to run, so a command may not create it; {done}",
+                "{} tells an agent or Git what to run, so a command may not create it; {done}",
                 place.strip_prefix(root).unwrap_or(place).display()
             )
         };

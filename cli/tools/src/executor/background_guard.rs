@@ -10,11 +10,7 @@ use std::{
 use aiex_contract::{BY_COMMAND_ALONE, DURING_COMMAND, Writers};
 use aiex_project_files::is_fetched_or_built;
 
-use super::{
-    Executor,
-    agent_settings::{AbsentSettings, is_agent_setting},
-    inner_repositories::InnerRepositories,
-};
+use super::{Executor, agent_settings::AbsentSettings, inner_repositories::InnerRepositories};
 use crate::ToolOutcome;
 
 /// Made before the command starts.
@@ -24,7 +20,7 @@ pub(super) struct BackgroundGuard {
     repositories: Option<InnerRepositories>,
     /// Each `.git` that it has written. A harmless one may get its hooks later.
     written: BTreeSet<PathBuf>,
-    /// The texts that edits have given to agents' settings meanwhile, by their path from the project's top.
+    /// The texts that edits have given to those settings meanwhile, by their path from the project's top.
     approved: BTreeMap<PathBuf, String>,
     /// A remark that stays true is made once.
     said: Vec<String>,
@@ -34,7 +30,7 @@ impl BackgroundGuard {
     pub(super) fn start(tools: &Executor) -> Self {
         let root = tools.config.project_root.clone();
         Self {
-            settings: AbsentSettings::of(&root),
+            settings: AbsentSettings::of(&root).with(tools.git().absent_settings()),
             repositories: InnerRepositories::of(tools),
             written: BTreeSet::new(),
             approved: BTreeMap::new(),
@@ -52,7 +48,7 @@ impl BackgroundGuard {
         };
         for change in &edit.changes {
             if let Some(text) = &change.after
-                && is_agent_setting(change)
+                && self.settings.covers(&self.root.join(&change.path))
                 && !is_by_command(&change.path)
             {
                 self.approved

@@ -261,6 +261,17 @@ impl ProjectGit<'_> {
         }
     }
 
+    /// The hooks and settings in the working tree that Git would use as soon as they exist.
+    pub(in crate::executor) fn absent_settings(&self) -> Vec<PathBuf> {
+        let root = &self.tools.config.project_root;
+        let mut places = self
+            .git_setup()
+            .map(|setup| setup.absent_places())
+            .unwrap_or_default();
+        places.retain(|place| place.starts_with(root) && !place.starts_with(root.join(".git")));
+        places
+    }
+
     /// Keeps hooks, deny lists and settings that lie in the working tree read-only, and the directories above them in place.
     pub(super) fn settings_mounts(&self) -> Vec<Mount> {
         let root = &self.tools.config.project_root;

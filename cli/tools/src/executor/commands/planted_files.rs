@@ -24,7 +24,8 @@ impl<'g> PlantedFileGuard<'g> {
     pub(super) fn start(tools: &'g Executor) -> Self {
         Self {
             tools,
-            settings: AbsentSettings::of(&tools.config.project_root),
+            settings: AbsentSettings::of(&tools.config.project_root)
+                .with(tools.git().absent_settings()),
             repositories: InnerRepositories::of(tools),
         }
     }
