@@ -1,21 +1,25 @@
 //! Ignored files around what has no command's checkpoint: a verdict's tests, hooks and background commands.
 //!
 //! What is overwritten gets a checkpoint of its own, so that it is no part of the work that a verdict checks. It may be a
-//! database in use, so undo takes back only a deletion unasked.
+//! database in use, and somebody else may have written it, so it is restored only on request.
 
-use crate::authors::{Author, Authors};
+use crate::authors::Authors;
 use crate::draft::Draft;
 use crate::error::Error;
 use crate::history::{Checkpoint, Checkpoints};
 use crate::ignored_files::{Overwritten, fitting, is_unwritten, list};
 use crate::object_store;
 use crate::tree::TreeEntry;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::Metadata;
 use std::path::{Path, PathBuf};
 
 /// Names the contents of the latest copies, so that pruning leaves them.
 pub(crate) const COPIED: &str = "ignored-copies";
+/// Of their checkpoints.
+pub(crate) const LABEL: &str = "ignored files";
+/// Of all copies of one file. A log or a database in use would fill the store between two prunings.
+const COPIED_BYTES_MAX: u64 = 32 << 20;
 
 /// The ignored files at one moment.
 #[derive(Debug, Default)]
@@ -27,14 +31,31 @@ struct IgnoredCopy {
     metadata: Metadata,
     /// `None` beyond the limits.
     entry: Option<TreeEntry>,
+    /// With those of its earlier copies.
+    copied_bytes: u64,
 }
 
 impl Checkpoints<'_> {
     /// Stores the ignored files within the limits of [`Self::begin_command`], without those in `except`.
-    pub fn copy_ignored(&mut self, except: &BTreeSet<PathBuf>) -> Result<IgnoredCopies, Error> {
+    pub fn copy_ignored(
+        &mut self,
+        earlier: &IgnoredCopies,
+        except: &BTreeSet<PathBuf>,
+    ) -> Result<IgnoredCopies, Error> {
+        let earlier = BTreeMap::from_iter(earlier.0.iter().map(|copy| (&*copy.path, copy)));
+        let copied_bytes = |path: &Path, now: &Metadata| match earlier.get(path) {
+            Some(copy) if is_unwritten(&copy.metadata, now) => copy.copied_bytes,
+            Some(copy) => copy.copied_bytes + now.len(),
+            None => now.len(),
+        };
         let mut watched = list(self.config).0;
         watched.retain(|(path, _)| !except.contains(path) && !is_test_output(path));
-        let kept = fitting(&mut watched);
+        let mut kept = fitting(&mut watched);
+        for (path, metadata) in &watched {
+            if copied_bytes(path, metadata) > COPIED_BYTES_MAX {
+                kept.remove(path);
+            }
+        }
         let mut tree = Draft::default();
         if !kept.is_empty() {
             match self.present_with(None, &kept) {
@@ -48,6 +69,7 @@ impl Checkpoints<'_> {
             let entry = tree.get(&self.objects, &path)?;
             copies.push(IgnoredCopy {
                 entry: entry.filter(|entry| kept.contains(&path) && *entry != TreeEntry::LeftOut),
+                copied_bytes: copied_bytes(&path, &metadata),
                 path,
                 metadata,
             });
@@ -100,16 +122,10 @@ impl Checkpoints<'_> {
         overwritten.lost.sort();
         let before = before.store(&mut self.objects)?;
         self.objects.commit()?;
-        let mut authors = Authors::default().with(&overwritten);
-        for change in self.changes(before, after)? {
-            if change.after.is_none() {
-                authors.insert(&change.path, Author::Aiex);
-            }
-        }
         self.write(Checkpoint {
             after: Some(after),
-            authors: Some(authors),
-            ..self.next("ignored files", call_id, before)?
+            authors: Some(Authors::default().with(&overwritten)),
+            ..self.next(LABEL, call_id, before)?
         })?;
         Ok(overwritten)
     }

@@ -337,6 +337,13 @@ impl Checkpoints<'_> {
         ];
         // an ignored file comes into checkpoints with the first step that writes it
         for (path, history) in situation.histories() {
+            // it may be a database that the person's own server has open
+            if history
+                .iter()
+                .all(|(step, ..)| situation.steps[*step].is_beside)
+            {
+                continue;
+            }
             let [now, then] = sides.each_mut().map(|side| side.get(&self.objects, path));
             let (now, first) = (now?, &history[0].1.before);
             if then? == Some(TreeEntry::LeftOut) && now != Some(TreeEntry::LeftOut) && now != *first

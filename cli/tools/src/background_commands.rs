@@ -13,7 +13,7 @@ use crate::{
     Cancellation,
     clock::Stopwatch,
     error::{Error, Result},
-    executor::BackgroundWrites,
+    executor::{BackgroundWrites, IgnoredFiles},
     sandbox::BackgroundProcess,
 };
 
@@ -28,6 +28,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 pub struct BackgroundCommands {
     commands: Arc<Mutex<KeptCommands>>,
     writes: Arc<Mutex<BackgroundWrites>>,
+    /// Those around edits.
+    ignored: Arc<Mutex<IgnoredFiles>>,
     /// Here, so that it stays warm from one turn or MCP call to the next.
     pub(crate) evaluation: Arc<Mutex<Option<crate::executor::EvaluationVm>>>,
     /// Those of verdicts, while no executor has them.
@@ -78,6 +80,10 @@ impl BackgroundCommands {
     /// Makes a checkpoint of what they have written since the last one; true when there was something.
     pub fn record_writes(&self) -> bool {
         self.writes().record()
+    }
+
+    pub(crate) fn ignored(&self) -> MutexGuard<'_, IgnoredFiles> {
+        self.ignored.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn writes(&self) -> MutexGuard<'_, BackgroundWrites> {

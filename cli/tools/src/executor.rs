@@ -16,6 +16,7 @@ mod finish_write;
 mod folder_rules;
 mod guards;
 mod guess_path;
+mod ignored_files;
 mod inner_repositories;
 mod interrupted_calls;
 mod options;
@@ -63,6 +64,7 @@ pub use commands::{
 };
 use commands::{Copy, TrialVm, TurnMemory, check};
 pub(crate) use commands::{EvaluationVm, ProjectVm};
+pub(crate) use ignored_files::IgnoredFiles;
 use outcome_builder::OutcomeBuilder;
 pub use prepared_call::{PreparedCall, planned_changes};
 pub use private_files::may_hold_secrets;

@@ -27,6 +27,8 @@ pub(super) struct AttributedStep {
     pub(super) lost: BTreeSet<String>,
     /// It is an undo or a rewind: nobody saved what it changed for others.
     pub(super) is_take_back: bool,
+    /// It has only ignored files that changed beside another step.
+    pub(super) is_beside: bool,
 }
 
 /// A step before its trees are read.
@@ -106,6 +108,9 @@ impl Checkpoints<'_> {
                 .checkpoint
                 .and_then(|checkpoint| checkpoint.head.clone()?.branch),
             is_take_back: source.checkpoint.is_some_and(|it| it.reverts.is_some()),
+            is_beside: source
+                .checkpoint
+                .is_some_and(|checkpoint| checkpoint.label == crate::ignored_copies::LABEL),
             unkept: authors
                 .unkept
                 .iter()

@@ -137,7 +137,10 @@ fn untouched_files_leave_no_checkpoint_and_a_worker_names_them() {
 fn what_tests_overwrite_is_kept_through_a_pruning_and_restored_on_request() {
     let project = project();
     project.write("tmp/CartTest/a/out", "old\n");
-    let copies = project.at(0).copy_ignored(&Default::default()).unwrap();
+    let copies = project
+        .at(0)
+        .copy_ignored(&Default::default(), &Default::default())
+        .unwrap();
     project.at(0).prune(Default::default()).unwrap();
     project.write(".env", "overwritten\n");
     project.write("tmp/CartTest/a/out", "written again\n");
@@ -153,8 +156,7 @@ fn what_tests_overwrite_is_kept_through_a_pruning_and_restored_on_request() {
     );
     let mut store = project.at(0);
     let unasked = store.plan_undo(&work(), 1, TakeBackScope::Own).unwrap();
-    let left = Vec::from_iter(unasked.left.iter().map(|left| left.path.clone()));
-    assert_eq!(left, paths(".env"));
+    assert!(unasked.changes.is_empty());
     let plan = store
         .plan_undo(&work(), 1, TakeBackScope::AlsoUnknown)
         .unwrap();
@@ -163,4 +165,21 @@ fn what_tests_overwrite_is_kept_through_a_pruning_and_restored_on_request() {
         [".env", ".idea/in/a.xml", "tmp/log"].map(|path| project.read(path).unwrap()),
         ["mine\n", "mine\n", "saved meanwhile\n"]
     );
+}
+
+#[test]
+fn a_file_that_keeps_changing_is_not_copied_for_ever() {
+    let project = project();
+    let mut copies = Default::default();
+    let mut fates = Vec::new();
+    for mib in [12, 13, 14] {
+        let database = fs::File::create(project.config.root.join("dev.db")).unwrap();
+        database.set_len(mib << 20).unwrap();
+        let mut store = project.at(0);
+        copies = store.copy_ignored(&copies, &Default::default()).unwrap();
+        database.set_len(1).unwrap();
+        let overwritten = store.keep_overwritten("c", &copies, |_| true).unwrap();
+        fates.push([overwritten.kept.len(), overwritten.lost.len()]);
+    }
+    assert_eq!(fates, [[1, 0], [1, 0], [0, 1]]);
 }

@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
-use aiex_checkpoints::{
-    Checkpoints, Config, Error, IgnoredCopies, ObjectId, Overwritten, TakeBackScope, WorkStep,
-};
+use aiex_checkpoints::{Checkpoints, Config, Error, ObjectId, TakeBackScope, WorkStep};
 use aiex_contract::Writers;
 use serde::{Deserialize, Serialize};
 
-use super::{background_guard::BackgroundGuard, session_record::SessionRecord};
+use super::{
+    background_guard::BackgroundGuard, ignored_files::IgnoredFiles, session_record::SessionRecord,
+};
 use crate::{
     ToolOutcome,
     clock::today_ms,
@@ -25,50 +25,6 @@ pub(crate) struct BackgroundWrites {
     /// The same for remarks on settings and repositories that were disabled.
     disabled: Vec<String>,
     ignored: IgnoredFiles,
-}
-
-/// A server rewrites its log and its assets all the time, so only the first write to each file is kept and named.
-#[derive(Default)]
-struct IgnoredFiles {
-    copies: IgnoredCopies,
-    overwritten: BTreeSet<PathBuf>,
-    unnamed: Overwritten,
-}
-
-impl IgnoredFiles {
-    fn keep(
-        &mut self,
-        store: &mut Checkpoints<'_>,
-        call_id: &str,
-        writers: Option<&Writers>,
-    ) -> Result<(), Error> {
-        let found = store.keep_overwritten(call_id, &self.copies, |path| {
-            writers.is_none_or(|writers| writers.may_have_written(path))
-        })?;
-        self.overwritten
-            .extend(found.kept.iter().chain(&found.lost).cloned());
-        self.unnamed.kept.extend(found.kept);
-        self.unnamed.lost.extend(found.lost);
-        Ok(())
-    }
-
-    fn copy(&mut self, store: &mut Checkpoints<'_>) -> Result<(), Error> {
-        self.copies = store.copy_ignored(&self.overwritten)?;
-        Ok(())
-    }
-
-    fn take_notices(&mut self) -> Vec<String> {
-        let Overwritten { kept, lost } = std::mem::take(&mut self.unnamed);
-        let fates = [
-            (kept, "which `aiex undo --also-unknown` can restore"),
-            (lost, "of which no copy was kept"),
-        ];
-        let changed = fates.into_iter().filter(|(paths, _)| !paths.is_empty());
-        Vec::from_iter(changed.map(|(paths, fate)| {
-            let names = aiex_checkpoints::named(&paths);
-            format!("ignored files that changed while a background command ran, {fate}: {names}")
-        }))
-    }
 }
 
 struct WatchedCommand {
@@ -112,9 +68,11 @@ impl BackgroundWrites {
     /// Before a call that starts a command.
     pub(super) fn mark(&mut self, call_id: &str) {
         let mut ignored = std::mem::take(&mut self.ignored);
-        ignored.overwritten.retain(|_| self.is_active());
+        if !self.is_active() {
+            ignored.forget_changes();
+        }
         self.attempt(|store, record| {
-            ignored.copy(store)?;
+            ignored.copy_unchanged(store)?;
             record.set_background_mark(Some(&BackgroundMark {
                 call_id: call_id.to_owned(),
                 tree: store.present(None)?,
@@ -175,7 +133,11 @@ impl BackgroundWrites {
             let kept = if writers.is_none() && call_id.is_some() {
                 None
             } else {
-                ignored.keep(store, &next.call_id, writers.as_ref())?;
+                ignored.keep(store, &next.call_id, |path| {
+                    writers
+                        .as_ref()
+                        .is_none_or(|writers| writers.may_have_written(path))
+                })?;
                 store.keep_background(&next.call_id, [mark.tree, next.tree], writers.as_ref())?
             };
             if let Some((kept, paths)) = &kept {
@@ -192,7 +154,7 @@ impl BackgroundWrites {
             }
             let goes_on = have_ended.contains(&false);
             if goes_on {
-                ignored.copy(store)?;
+                ignored.copy_unchanged(store)?;
             }
             record.set_background_mark(goes_on.then_some(&next));
             Ok(kept.is_some())
@@ -218,7 +180,7 @@ impl BackgroundWrites {
     /// On what was disabled, and on ignored files.
     pub(crate) fn take_remarks(&mut self) -> Vec<String> {
         let mut remarks = std::mem::take(&mut self.disabled);
-        remarks.extend(self.ignored.take_notices());
+        remarks.extend(self.ignored.take_notices("a background command"));
         remarks
     }
 

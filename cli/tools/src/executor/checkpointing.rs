@@ -1,10 +1,9 @@
 //! Puts a checkpoint around every call that may change the tree. A store that fails costs the checkpoint, not the call.
 
-use std::path::PathBuf;
+use std::{collections::BTreeSet, path::PathBuf};
 
 use aiex_checkpoints::{
-    Checkpoint, Checkpoints, Config, Error, Evidence, IgnoredCopies, Overwritten, TakeBackScope,
-    WorkStep, named,
+    Checkpoint, Checkpoints, Config, Error, Evidence, Overwritten, TakeBackScope, WorkStep, named,
 };
 use aiex_contract::{DURING_COMMAND, FileAccess, IGNORED_KEPT, NO_COPY_KEPT, Need, PlannedEffect};
 use aiex_tool_calls::{Commit, Effect, Evaluate, FetchPage, RunTests, Tool, effect_of, headline};
@@ -35,7 +34,7 @@ impl Executor {
         self
     }
 
-    /// Gives the outcome, and a warning when no checkpoint could be made or a background command wrote files.
+    /// Gives the outcome, and a warning when no checkpoint could be made or files changed beside the call.
     pub fn with_checkpoint(
         &self,
         call: &ToolCall,
@@ -65,10 +64,14 @@ impl Executor {
         if (has_written_before || has_written || may_write_later) && !is_last_check {
             self.ask_for_last_check(&mut outcome);
         }
-        (
-            outcome,
-            warning.or_else(|| self.background.writes().take_notice()),
-        )
+        let mut notices =
+            Vec::from_iter(warning.or_else(|| self.background.writes().take_notice()));
+        notices.extend(
+            self.background
+                .ignored()
+                .take_notices("the check of an edit"),
+        );
+        (outcome, (!notices.is_empty()).then(|| notices.join("; ")))
     }
 
     pub(super) fn record_background_writes(&self) -> bool {
@@ -156,15 +159,14 @@ impl CheckpointedCall<'_> {
         );
         let paths = paths.into_iter().map(Into::into).collect();
         // its hooks and its verdict's tests may write any other
-        let mut ignored = IgnoredCopies::default();
         let begun = self.open().and_then(|mut store| {
-            ignored = store.copy_ignored(&paths)?;
+            self.tools.background.ignored().copy(&mut store)?;
             store.begin(&self.label(), &self.call.call_id, &paths)
         });
         begun
             .iter()
             .for_each(|begun| self.note(begun, Some(TakeBackScope::AlsoUnknown)));
-        let mut outcome = self
+        let outcome = self
             .refusal_without(begun.as_ref().err())
             .unwrap_or_else(run);
         let writers = self.tools.take_writers();
@@ -184,30 +186,25 @@ impl CheckpointedCall<'_> {
                 TakeBackScope::Own
             };
             self.note(&begun, kept.as_ref().map(|_| scope));
-            self.keep_ignored(&ignored, &mut outcome)?;
+            self.keep_ignored(&paths, &outcome)?;
             Ok(kept.is_some())
         });
         (outcome, kept)
     }
 
-    fn keep_ignored(&self, copies: &IgnoredCopies, outcome: &mut ToolOutcome) -> Result<(), Error> {
-        let mut others = self.tools.background.writes().written_by_commands();
-        others.extend(
+    /// `own` are in the edit's checkpoint.
+    fn keep_ignored(&self, own: &BTreeSet<PathBuf>, outcome: &ToolOutcome) -> Result<(), Error> {
+        let mut known = self.tools.background.writes().written_by_commands();
+        known.extend(own.iter().cloned());
+        known.extend(
             outcome
                 .changes
                 .iter()
                 .map(|change| PathBuf::from(&change.path)),
         );
-        let overwritten = self
-            .open()?
-            .keep_overwritten(&self.call.call_id, copies, |path| !others.contains(path))?;
-        record(
-            outcome,
-            &overwritten,
-            self.store,
-            "aiex undo --also-unknown",
-        );
-        Ok(())
+        let mut store = self.open()?;
+        let mut ignored = self.tools.background.ignored();
+        ignored.keep(&mut store, &self.call.call_id, |path| !known.contains(path))
     }
 
     fn of_command(&self, run: impl FnOnce() -> ToolOutcome) -> CheckpointedOutcome {
@@ -242,7 +239,7 @@ impl CheckpointedCall<'_> {
                 ..evidence(&outcome)
             };
             let overwritten = store.finish_command(&begun, evidence)?;
-            record(&mut outcome, &overwritten, self.store, "aiex undo");
+            record(&mut outcome, &overwritten, self.store);
             let Ok(kept) = store.read(begun.checkpoint.number) else {
                 self.note(&begun.checkpoint, None);
                 return Ok(false);
@@ -324,17 +321,17 @@ fn evidence(outcome: &ToolOutcome) -> Evidence<'_> {
 }
 
 /// Only names go into the session; contents stay on this machine.
-fn record(outcome: &mut ToolOutcome, overwritten: &Overwritten, config: &Config, undo: &str) {
+fn record(outcome: &mut ToolOutcome, overwritten: &Overwritten, config: &Config) {
     for (paths, reason, fate) in [
         (
             &overwritten.kept,
             IGNORED_KEPT,
-            format!("ignored files, which `{undo}` can restore"),
+            "ignored files, which `aiex undo` can restore",
         ),
         (
             &overwritten.lost,
             NO_COPY_KEPT,
-            "files that cannot be restored".to_owned(),
+            "files that cannot be restored",
         ),
     ] {
         if !paths.is_empty() {

@@ -41,11 +41,29 @@ fn an_ignored_file_that_a_test_overwrites_is_kept() {
     );
     project.put(".gitignore", "/_build\n/.env\n");
     project.put(".env", "mine");
-    let outcome = project.in_session().run(
-        "write_file",
-        json!({"path": "lib/new.ex", "content": "defmodule New do\nend\n"}),
-    );
-    assert!(outcome.output.contains("can restore: .env]"), "{outcome:?}");
+    let project = project.in_session();
+    let arguments = json!({"path": "lib/new.ex", "content": "defmodule New do\nend\n"});
+    let call = project.call("write_file", &arguments);
+    let run = || project.executor.run(&call);
+    let warning = project.executor.with_checkpoint(&call, None, run).1;
+    assert!(warning.unwrap().ends_with("can restore: .env"));
+}
+
+#[test]
+fn a_command_leaves_no_file_that_git_would_include_or_run() {
+    let project = Project::bare().in_session();
+    let set_up = "git init -q && git config include.path ../local.gitconfig && git config core.hooksPath tools/hooks";
+    let made = std::process::Command::new("sh")
+        .args(["-c", set_up])
+        .current_dir(project.path(""))
+        .status();
+    assert!(made.unwrap().success());
+    let argv = ["sh", "-c", "touch local.gitconfig; mkdir -p tools/hooks"];
+    project.run("run_command", json!({"argv": argv}));
+    for path in ["local.gitconfig", "tools/hooks"] {
+        assert!(!project.path(path).exists(), "{path}");
+        assert!(project.path(&format!("{path}.disabled")).exists(), "{path}");
+    }
 }
 
 /// It writes only once the call has returned, and the person has made a repository of their own.
