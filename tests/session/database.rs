@@ -163,6 +163,26 @@ fn landlock_allows_the_granted_port_only_on_every_elixir() -> Result<()> {
 }
 
 #[test]
+fn an_alias_starts_from_a_copy_unless_that_has_an_outdated_migration() -> Result<()> {
+    let shop = Stocked::new(Vec::new())?;
+    let migration = "priv/repo/migrations/1_items.exs";
+    let aliases = r#"do: [test: ["ecto.create --quiet", "ecto.migrate --quiet", "test"]]"#;
+    shop.replace("mix.exs", "aliases, do: []", &format!("aliases, {aliases}"))?;
+    shop.grant()?;
+    let by_hand = format!(
+        "create table seeds (); create table versions (name text); insert into versions values ('{migration}')"
+    );
+    shop.postgres.query("shop_test", &by_hand)?;
+    let test = "defmodule SeedsTest do\n  use ExUnit.Case\n\n  test \"has seeds\" do\n    Shop.Repo.query!(\"select from seeds\")\n  end\nend\n";
+    shop.world.write("test/seeds_test.exs", test)?;
+    let verify = ["verify", "changes", "test/seeds_test.exs"];
+    shop.check(&verify, 0, "tests ✓")?;
+    shop.replace(migration, "default 1", "default 2")?;
+    shop.check(&verify, 6, "does not exist")?;
+    Ok(())
+}
+
+#[test]
 fn a_changed_migration_runs_again_and_the_last_verdict_is_confirmed() -> Result<()> {
     let migration = "priv/repo/migrations/1_items.exs";
     let shop = Stocked::new(vec![

@@ -4,6 +4,7 @@
 # `test`. For the others both are done here, once the configuration is loaded.
 defmodule Aiex.TestDatabase do
   @moduledoc false
+  @compile {:no_warn_undefined, Ecto.Migrator}
 
   @ports %{Ecto.Adapters.Postgres => 5432, Ecto.Adapters.MyXQL => 3306, Ecto.Adapters.Tds => 1433}
   # PostgreSQL cuts names at 63 bytes.
@@ -57,14 +58,22 @@ defmodule Aiex.TestDatabase do
            (Enum.any?(silent, &managed?/1) and not Enum.any?(answering, on_server?)),
          do: Mix.raise("No database server of the project accepts connections")
 
-      if own, do: Enum.each(managed, &drop_if_unknown/1)
+      if own, do: Enum.each(managed, &set_up(&1, names[&1], task, aliases))
+    end
+  end
 
-      if own && !String.starts_with?(task, "ecto.") do
-        Enum.each(managed, &drop_if_outdated/1)
-        all = [aliases | for({_root, it} <- Aiex.Layout.projects(), do: it[:aliases] || [])]
+  defp set_up(repo, original, task, aliases) do
+    known? = File.exists?(history(repo))
+    drop_if_unknown(repo)
 
-        unless Enum.any?(all, &creates?(&1, "test", [])),
-          do: Enum.each(managed, &create(&1, names[&1]))
+    unless String.starts_with?(task, "ecto.") do
+      outdated = drop_if_outdated(repo)
+      all = [aliases | for({_root, it} <- Aiex.Layout.projects(), do: it[:aliases] || [])]
+
+      cond do
+        not Enum.any?(all, &creates?(&1, "test", [])) -> create(repo, original)
+        not known? or outdated != [] -> copy_for_alias(repo, original, outdated)
+        true -> :ok
       end
     end
   end
@@ -122,13 +131,34 @@ defmodule Aiex.TestDatabase do
 
   # A copy of the developer's has what they put there by hand. It cannot be made while that is in use.
   # A worker's has only what its own migrations make.
+  defp copied?(repo, original) do
+    {adapter, config} = storage(repo)
+
+    adapter == Ecto.Adapters.Postgres and worker() == nil and original != config[:database] and
+      adapter.storage_up([template: original] ++ config) == :ok
+  end
+
+  # The alias can start from nothing, which is better than a migration that is gone or has changed.
+  defp copy_for_alias(repo, original, outdated) do
+    if copied?(repo, original) and not only_applied?(repo, Map.keys(migrations(repo)) -- outdated) do
+      {adapter, config} = storage(repo)
+      adapter.storage_down(config)
+    end
+  end
+
+  defp only_applied?(repo, files) do
+    versions = for file <- files, {version, _name} <- [Integer.parse(file)], do: version
+    {:ok, applied, _} = Ecto.Migrator.with_repo(repo, &Ecto.Migrator.migrated_versions/1, [])
+    applied -- versions == []
+  rescue
+    _ -> false
+  end
+
   defp create(repo, original) do
     {adapter, config} = storage(repo)
-    copies? = adapter == Ecto.Adapters.Postgres and worker() == nil
-    copy = if copies?, do: [[template: original] ++ config], else: []
 
     with :down <- adapter.storage_status(config),
-         false <- Enum.any?(copy, &(adapter.storage_up(&1) == :ok)),
+         false <- copied?(repo, original),
          {:error, reason} when reason != :already_up <- adapter.storage_up(config) do
       Aiex.Needs.note(["own_database", inspect(repo)])
       Mix.raise("The database for #{inspect(repo)} could not be created: #{inspect(reason)}")
@@ -139,17 +169,24 @@ defmodule Aiex.TestDatabase do
   end
 
   # Ecto never runs a migration again, so one that was changed or undone would stay in the database.
+  # Gives their names.
   defp drop_if_outdated(repo) do
     file = history(repo)
     now = migrations(repo)
 
-    with {:ok, applied} <- Aiex.Manifest.read(file),
-         true <- Map.take(now, Map.keys(applied)) != applied do
+    outdated =
+      case Aiex.Manifest.read(file) do
+        {:ok, applied} -> for {name, digest} <- applied, now[name] != digest, do: name
+        _ -> []
+      end
+
+    if outdated != [] do
       {adapter, config} = storage(repo)
       adapter.storage_down(config)
     end
 
     File.write!(file, :erlang.term_to_binary(now))
+    outdated
   end
 
   # An earlier worker or checkout at this path may have left it, with any migrations in it.
