@@ -226,6 +226,50 @@ fn a_warm_vm_compiles_a_test_file_again_unless_it_computes_only_constants() {
 }
 
 #[test]
+fn a_new_vm_takes_compiled_test_files_unless_they_pass_only_when_just_compiled() {
+    let project = shop(None, &[]);
+    project.put("lib/constants.ex", CONSTANTS);
+    let effect = r#"defmodule Effect, do: defmacro(set, do: System.put_env("IS_SET", "1"))"#;
+    project.put("lib/effect.ex", effect);
+    for (name, check) in [
+        ("plain", "assert Shop.other()"),
+        (
+            "effect",
+            r#"require Effect; Effect.set(); assert System.get_env("IS_SET")"#,
+        ),
+    ] {
+        let body = format!("require Constants; Constants.note({name:?}); Shop.other(); {check}");
+        put_test(&project, name, &body);
+    }
+    let ran = |old, new, words| {
+        project.executor.end_vms();
+        let (verdict, ran) = change(&project, LIB, old, new);
+        check(&verdict, "passed", words);
+        ran
+    };
+    assert_eq!(
+        ran("other1", "other2", ""),
+        "compiled-effect compiled-plain effect plain"
+    );
+    let again = ran("other2", "other3", "passed when run again");
+    assert!(again.contains("compiled-effect"), "{again}");
+    assert_eq!(
+        ran("other3", "other4", "0 failures"),
+        "compiled-effect effect plain"
+    );
+    assert_eq!(
+        ran("other4", "other5", "0 failures"),
+        "compiled-effect effect plain"
+    );
+    project.executor.end_vms();
+    check(
+        &change(&project, LIB, ":other5", "nil").0,
+        "failed",
+        "newly failing",
+    );
+}
+
+#[test]
 fn a_read_only_command_is_told_of_the_files_that_it_changed_and_not_of_touched_ones() {
     let project = shop(None, &[]);
     let code = r#"File.touch!("mix.exs", 1); File.write!("data/rates.csv", "2")"#;

@@ -15,7 +15,7 @@ use aiex_verification::{
     selection::{TestSelection, changed_functions, select, why_all},
     step,
     suite_report::SuiteReport,
-    tally::{Tally, counted},
+    tally::{Tally, counted, files_of},
     test_map::PassedFile,
 };
 
@@ -23,7 +23,7 @@ use super::{
     super::mix::MixAnswer,
     Taken,
     affected_projects::Build,
-    reruns::{mix_request, suite_run},
+    reruns::{mix_request, suite_run, within},
     test_records::Suite,
     tests_summary::TestsSummary,
     verifier::Verifier,
@@ -49,6 +49,8 @@ pub(super) struct FinishedRun {
     pub(super) report: SuiteReport,
     /// What the files used that failed.
     failed: BTreeMap<String, PassedFile>,
+    /// The files that did not have to be compiled.
+    kept: Vec<String>,
 }
 
 impl Verifier<'_> {
@@ -146,6 +148,7 @@ impl Verifier<'_> {
                 run,
                 report,
                 failed,
+                kept,
             } = self.run_round(suite, &round, limit, trail)?;
             summary.spent += Duration::from_millis(answer.finished.duration_ms);
             summary.add(&run.tally, &report);
@@ -174,6 +177,11 @@ impl Verifier<'_> {
             if blame.counts {
                 return Ok(Some(summary.fails(&run.tally, &run.output)));
             }
+            let mut excused = run.tally.failures();
+            excused.retain(|test| {
+                test.is_in(&kept) && !blame.tests.failing_before.contains(&test.label())
+            });
+            self.always_compile(suite, &files_of(&excused));
             let count = left.len();
             left.retain(|file| {
                 !report.files.contains_key(file) && blame.left_out.as_ref() != Some(file)
@@ -224,9 +232,7 @@ impl Verifier<'_> {
         request.limit = limit;
         request.shows_progress = echo.is_none();
         request.token = suite.layout.can_record.then(unique_name);
-        if self.is_warm() && self.may_be_quick() {
-            request.kept = suite.kept_of(round.files);
-        }
+        request.kept = suite.kept_of(&self.may_stay_compiled(round), self.is_warm());
         let tree = self.tools.tree_signature();
         let tools = Executor {
             echo,
@@ -243,6 +249,7 @@ impl Verifier<'_> {
             run: suite_run(&answer),
             report: SuiteReport::read(&answer.text("files").unwrap_or_default()),
             failed: BTreeMap::new(),
+            kept: request.kept.iter().map(|(file, _)| file.clone()).collect(),
             answer,
         };
         if let Some(token) = &request.token {
@@ -253,6 +260,27 @@ impl Verifier<'_> {
             .verified
             .keep_run(tree, round.project, &finished);
         Ok(finished)
+    }
+
+    /// Only files that are compiled and run again if they fail. The checks that nothing follows compile every file.
+    fn may_stay_compiled(&self, round: &Round<'_>) -> Vec<String> {
+        let base = &self.requested.base;
+        let mut files = round.files.to_vec();
+        if self.is_warm() {
+            files.retain(|_| self.may_be_quick());
+        } else if self.purpose() == VerdictPurpose::Request
+            && base.is_whole
+            && self.failed_warm.is_empty()
+        {
+            let changed = within(round.project, base.paths());
+            files.retain(|file| {
+                !changed.contains(file)
+                    && !self.tools.is_named_in_request(&round.project.child(file))
+            });
+        } else {
+            files.clear();
+        }
+        files
     }
 
     /// True when a test file failed for want of a module that another one defines.

@@ -57,11 +57,11 @@ pub(super) struct Suite {
 
 impl Suite {
     /// Those of these files that need not be compiled, each with its token.
-    pub(super) fn kept_of(&self, files: &[String]) -> Vec<(String, String)> {
+    pub(super) fn kept_of(&self, files: &[String], trusts_warm: bool) -> Vec<(String, String)> {
         let kept = files.iter().filter_map(|file| {
-            let token = self
-                .kept
-                .token(self.project.child(file).as_str(), &self.now)?;
+            let token =
+                self.kept
+                    .token(self.project.child(file).as_str(), &self.now, trusts_warm)?;
             Some((file.clone(), token.to_owned()))
         });
         kept.collect()
@@ -215,7 +215,9 @@ impl Verifier<'_> {
             }
             // a copy has a build of its own
             if !compiled.is_empty() && self.tools.check_copy.is_none() {
-                suite.kept.update(token, &run.common, compiled, &suite.now);
+                suite
+                    .kept
+                    .update(token, &run.common, compiled, &suite.now, self.is_warm());
                 save(&self.kept_file(&suite.project), &suite.kept.to_bytes());
             }
         }
@@ -257,6 +259,18 @@ impl Verifier<'_> {
         if !records.is_empty() {
             suite.map.update(&[], records, &suite.now, self.is_warm());
             self.save_map(suite);
+        }
+    }
+
+    /// These files were not compiled, failed, and passed when they were.
+    pub(super) fn always_compile(&self, suite: &mut Suite, files: &[String]) {
+        for file in files {
+            suite
+                .kept
+                .refuse(suite.project.child(file).as_str(), &suite.now);
+        }
+        if !files.is_empty() {
+            save(&self.kept_file(&suite.project), &suite.kept.to_bytes());
         }
     }
 

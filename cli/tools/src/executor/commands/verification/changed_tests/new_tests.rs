@@ -26,7 +26,7 @@ impl TestComparison<'_> {
         for step in 1..=MORE_SEEDS {
             let mut request = self.request_for(added);
             request.seed = Some(self.verifier.seed() + step);
-            request.kept = suite.kept_of(&request.files);
+            request.kept = suite.kept_of(&request.files, true);
             let warm = self.run(&request, None, trail)?;
             let suspects = failures_among(&warm, added);
             if warm.has_finished() && suspects.is_empty() {
