@@ -12,6 +12,7 @@ use std::{
     io,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
+    time::SystemTime,
 };
 
 use rustix::fs::renameat;
@@ -80,24 +81,34 @@ impl BuildSeed {
         let Some(seed) = &self.seed else {
             return Ok(());
         };
-        let compiled_at = |build: &Path, name: &str| {
-            let manifest = build.join("lib").join(name).join(".mix/compile.elixir");
-            manifest
-                .symlink_metadata()
-                .and_then(|file| file.modified())
-                .ok()
-        };
-        let dependencies = Vec::from_iter(self.dependencies.iter().flat_map(|place| names(place)));
-        let mut own = names(&self.build.join("lib"));
-        own.retain(|name| !dependencies.contains(name) && compiled_at(seed, name).is_some());
         // all or none: an application may hold what another one computed
-        if own
+        if self
+            .own_applications()
             .iter()
             .any(|name| compiled_at(seed, name) > compiled_at(&self.build, name))
         {
-            self.exchange(&own, &own)?;
+            self.take_own_applications()?;
         }
         Ok(())
+    }
+
+    /// The same, whichever build has compiled them last.
+    pub(crate) fn take_own_applications(&self) -> Result<()> {
+        let own = self.own_applications();
+        self.exchange(&own, &own)
+    }
+
+    /// Those that both builds have.
+    fn own_applications(&self) -> Vec<String> {
+        let dependencies = Vec::from_iter(self.dependencies.iter().flat_map(|place| names(place)));
+        let is_in_seed = |name: &str| {
+            self.seed
+                .as_ref()
+                .is_some_and(|seed| compiled_at(seed, name).is_some())
+        };
+        let mut own = names(&self.build.join("lib"));
+        own.retain(|name| !dependencies.contains(name) && is_in_seed(name));
+        own
     }
 
     fn observe(&self) -> BTreeMap<String, Observed> {
@@ -179,6 +190,11 @@ impl BuildSeed {
         }
         Ok(())
     }
+}
+
+fn compiled_at(build: &Path, name: &str) -> Option<SystemTime> {
+    let manifest = build.join("lib").join(name).join(".mix/compile.elixir");
+    manifest.symlink_metadata().ok()?.modified().ok()
 }
 
 /// Says whether an application of a build names another one.

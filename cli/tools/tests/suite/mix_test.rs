@@ -270,6 +270,27 @@ fn a_new_vm_takes_compiled_test_files_unless_they_pass_only_when_just_compiled()
 }
 
 #[test]
+fn the_base_is_not_compiled_again_after_a_commit() {
+    let project = shop(None, &[("rate", "assert Shop.rate() == 7")]);
+    let stamped = "defmodule Stamped do\n  @at System.os_time()\n  def at, do: {@at, 1}\nend\n";
+    project.put("lib/stamped.ex", stamped);
+    let verdict = |path, old, new, status| {
+        project.executor.end_vms();
+        check(&change(&project, path, old, new).0, status, "");
+    };
+    // makes the build for copies
+    verdict(LIB, "@rate 7", "@rate 8", "failed");
+    verdict(LIB, "@rate 8", "@rate 7", "passed");
+    verdict("lib/stamped.ex", "1}", "2}", "passed");
+    verdict(LIB, "@rate 7", "@rate 9", "failed");
+    let [ours, copied] = ["test", "copy"].map(|build| {
+        let beam = format!("state/sandbox/build/{build}/lib/shop/ebin/Elixir.Stamped.beam");
+        std::fs::read(project.outside(&beam)).unwrap()
+    });
+    assert!(ours == copied);
+}
+
+#[test]
 fn a_read_only_command_is_told_of_the_files_that_it_changed_and_not_of_touched_ones() {
     let project = shop(None, &[]);
     let code = r#"File.touch!("mix.exs", 1); File.write!("data/rates.csv", "2")"#;

@@ -1,9 +1,17 @@
 //! Our build directories: where they stand, and which build each one starts from.
 
-use std::path::PathBuf;
+use std::{fs, path::PathBuf};
 
-use super::super::{Executor, create_private};
-use crate::{build_seed::BuildSeed, digest::parts_hash, error::Result, path::WorkspacePath};
+use super::{
+    super::{Executor, create_private},
+    project_copy::CopyPurpose,
+};
+use crate::{
+    build_seed::BuildSeed,
+    digest::parts_hash,
+    error::{Error, Result},
+    path::WorkspacePath,
+};
 use aiex_graph::mix_file::read_mix_file;
 
 impl Executor {
@@ -48,6 +56,30 @@ impl Executor {
         is_whole: bool,
     ) -> Result<bool> {
         self.build_seed(project, name, seed, is_whole)?.follow()
+    }
+
+    /// Before its first compile on a new `base`, our build is mostly of that base. Copies of the base then start from it,
+    /// and have little to compile. Needs the build lock.
+    pub(super) fn keep_build_for_base(&self, project: &WorkspacePath, base: u64) -> Result<()> {
+        let name = CopyPurpose::Trial.name();
+        let directory = self.build_directory(project, name);
+        let (note, base) = (directory.with_extension("base"), base.to_string());
+        // at another path, Mix would compile all of it
+        if !directory.exists()
+            || !self.sandbox().can_move_mounts()
+            || fs::read_to_string(&note).is_ok_and(|known| known == base)
+        {
+            return Ok(());
+        }
+        let build = self.build_seed(
+            project,
+            name,
+            Some(self.build_directory(project, "test")),
+            true,
+        )?;
+        build.follow()?;
+        build.take_own_applications()?;
+        fs::write(note, base).map_err(|error| Error::io("keeping the build of the base", error))
     }
 
     pub(super) fn build_seed(

@@ -142,6 +142,9 @@ impl<'v> Verifier<'v> {
             return Ok(());
         }
         let _build = Lock::wait_unless(&tools.build_lock("test"), &tools.cancellation)?;
+        for build in &builds {
+            tools.keep_build_for_base(&build.directory, self.seed())?;
+        }
         let (mut compiled, builds) = self.compile_step(builds, trail)?;
         // a refactoring's claim was checked against the files that do compile
         if compiled.status == StepStatus::Skipped && self.purpose() != VerdictPurpose::Refactoring {
