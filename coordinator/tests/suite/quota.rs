@@ -211,6 +211,9 @@ async fn a_restart_forgets_nothing_of_a_budget() {
     let reserved = quota.reserve(&money(700), LIMIT).await.unwrap();
     reserved.settle(&money(600));
     spent(&handle, 600).await;
+    // As a node does. What it has prefetched would otherwise be stranded, and that can be all the rest.
+    let retired = tokio::time::timeout(LIMIT, quota.retire()).await;
+    retired.expect("the ledger hears of it").unwrap();
     coordinator.shutdown().await.unwrap();
 
     let (handle, coordinator) = start().await.unwrap();
