@@ -162,9 +162,21 @@ fn landlock_allows_the_granted_port_only_on_every_elixir() -> Result<()> {
     check_tier(&shop, "landlock")
 }
 
+/// Not part of the project: with this module, Aiex also tries to rehearse migrations.
+const MIGRATOR: &str = r#"defmodule Ecto.Migrator do
+  def with_repo(repo, work, _options), do: {:ok, work.(repo), []}
+
+  def migrated_versions(repo) do
+    for file <- String.split(repo.query!("select name from versions")),
+        do: elem(Integer.parse(Path.basename(file)), 0)
+  end
+end
+"#;
+
 #[test]
 fn an_alias_starts_from_a_copy_unless_that_has_an_outdated_migration() -> Result<()> {
     let shop = Stocked::new(Vec::new())?;
+    shop.world.write("ecto_sql/lib/migrator.ex", MIGRATOR)?;
     let migration = "priv/repo/migrations/1_items.exs";
     let aliases = r#"do: [test: ["ecto.create --quiet", "ecto.migrate --quiet", "test"]]"#;
     shop.replace("mix.exs", "aliases, do: []", &format!("aliases, {aliases}"))?;

@@ -63,7 +63,8 @@ impl Executor {
     pub(super) fn keep_build_for_base(&self, project: &WorkspacePath, base: u64) -> Result<()> {
         let name = CopyPurpose::Trial.name();
         let directory = self.build_directory(project, name);
-        let (note, base) = (directory.with_extension("base"), base.to_string());
+        // with another ending, it would be taken for a build tool
+        let (note, base) = (directory.with_extension("base.hash"), base.to_string());
         // at another path, Mix would compile all of it
         if !directory.exists()
             || !self.sandbox().can_move_mounts()

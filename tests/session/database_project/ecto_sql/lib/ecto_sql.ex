@@ -24,15 +24,6 @@ defmodule Ecto.Adapters.Postgres do
   end
 end
 
-defmodule Ecto.Migrator do
-  def with_repo(repo, work, _options), do: {:ok, work.(repo), []}
-
-  def migrated_versions(repo) do
-    for file <- String.split(repo.query!("select name from versions")),
-        do: elem(Integer.parse(Path.basename(file)), 0)
-  end
-end
-
 defmodule Mix.Tasks.Ecto.Create do
   use Mix.Task
 
