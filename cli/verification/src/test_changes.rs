@@ -4,6 +4,8 @@ mod files;
 #[cfg(test)]
 mod tests;
 
+use std::time::Duration;
+
 use aiex_contract::{StepStatus, TEST_CHANGES_STEP, VerdictStep};
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +20,10 @@ const NAMED_MAX: usize = 150;
 /// Further ones get only their names.
 const EXPLAINED_MAX: usize = 10;
 const FAILURE_LINES_MAX: usize = 6;
+/// On the old code, a new test may take so many times as long as the slowest did on the new.
+const SLOWDOWN_MAX: u32 = 20;
+const TIMEOUT_MIN: Duration = Duration::from_secs(5);
+const EXUNIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What a verdict does about tests that were changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -220,6 +226,14 @@ fn assertion(message: &str) -> Vec<String> {
         .take(FAILURE_LINES_MAX)
         .map(|line| format!("{:.200}", line.trim_end()))
         .collect()
+}
+
+/// ExUnit's timeout for new tests on the old code. The test of a fix for an endless loop would take a minute there.
+/// `None` for slow tests, which keep the project's own.
+pub fn timeout_without_change(added: &[TalliedTest]) -> Option<Duration> {
+    let slowest = Duration::from_micros(added.iter().map(|test| test.time_us).max()?);
+    let timeout = (slowest * SLOWDOWN_MAX).max(TIMEOUT_MIN);
+    (timeout < EXUNIT_TIMEOUT).then_some(timeout)
 }
 
 /// The note on new tests, from their run on the old code.

@@ -145,6 +145,10 @@ fn new_tests_run_on_the_old_code_and_with_other_seeds_on_every_elixir() {
             "the new test also passes without the change",
         ),
         (
+            "assert Shop.other() == :other2 or ExUnit.configuration()[:timeout] < 60_000",
+            "the new test also passes without the change",
+        ),
+        (
             first_seed,
             "test changes failed:\n  1 new test flaky\n  passes, and fails with --seed ",
         ),

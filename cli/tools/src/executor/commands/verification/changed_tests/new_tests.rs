@@ -6,7 +6,7 @@ use aiex_verification::{
     obstacles::Blocked,
     suite_request::SuiteRequest,
     tally::{TalliedTest, files_of},
-    test_changes::without_change,
+    test_changes::{timeout_without_change, without_change},
 };
 
 use super::{Suite, TestComparison, mix_request, suite_run};
@@ -97,7 +97,13 @@ impl TestComparison<'_> {
             return Ok(());
         }
         let copy = self.verifier.tools.copy_before(&self.old_code)?;
-        let run = self.run(&self.request_for(added), Some(&copy), trail)?;
+        let mut request = self.request_for(added);
+        if let Some(timeout) = timeout_without_change(added) {
+            // first, so that the person's own option wins
+            let option = format!("--timeout={}", timeout.as_millis());
+            request.arguments.insert(0, option);
+        }
+        let run = self.run(&request, Some(&copy), trail)?;
         if run.has_finished() {
             self.found.notes.extend(without_change(added, &run.tally));
         } else if is_source_error(&run.output) || run.broken_file(&files_of(added)).is_some() {
