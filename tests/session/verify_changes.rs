@@ -74,6 +74,15 @@ fn the_verdict_needs_no_model_and_its_build_completes_the_graph() -> Result<()> 
     )
 }
 
+#[test]
+fn a_run_that_stops_at_a_failure_counts_no_files() -> Result<()> {
+    let world = World::shop()?.with_git()?;
+    let red = "defmodule RedTest do\n  use ExUnit.Case\n\n  test \"fails\", do: flunk()\nend\n";
+    world.write("test/red_test.exs", red)?;
+    let ran = world.run(&["verify", "changes", "--", "--max-failures", "1"])?;
+    check_has(ran.expect(6)?, &["1 failure; the run was stopped:"])
+}
+
 /// If the product looked elsewhere, every test that verifies would only get slower.
 #[test]
 fn the_scripts_that_the_fixture_compiled_are_the_ones_that_run() -> Result<()> {

@@ -96,8 +96,8 @@ impl ReviewChanges {
 
 /// Compile the changes and run the tests that they affect, without a model
 ///
-/// Runs the test files that have not passed with the present code, the likeliest failure first, and stops at the first
-/// file that fails. The first run tests everything and records what each file uses. A test that also fails without the
+/// Runs the test files that have not passed with the present code. The first run tests everything and records what each
+/// file uses; so does the first with other options for mix test, unless it has paths. A test that also fails without the
 /// changes is named and not counted. Exit 6 when the verdict fails, 8 when it could not be checked.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\

@@ -208,6 +208,13 @@ impl TestsSummary {
                     project.prefix,
                     counted(total, "file")
                 )
+            } else if done == 0 {
+                // as by `--max-failures`, after which no file is known to be whole
+                format!(
+                    "{}{}; the run was stopped:",
+                    project.prefix,
+                    project.ran.summary()
+                )
             } else {
                 format!("{}{rest}:", project.line())
             }
