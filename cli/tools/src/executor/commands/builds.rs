@@ -64,7 +64,8 @@ impl Executor {
         let name = CopyPurpose::Trial.name();
         let directory = self.build_directory(project, name);
         // with another ending, it would be taken for a build tool
-        let (note, base) = (directory.with_extension("base.hash"), base.to_string());
+        let note = directory.with_extension("base.hash");
+        let base = base.to_string();
         // at another path, Mix would compile all of it
         if !directory.exists()
             || !self.sandbox().can_move_mounts()
