@@ -204,15 +204,25 @@ fn secrets_stay_conflicts_write_nothing_and_a_take_can_be_undone() -> Result<()>
             .lines()
             .all(|name| ![".env", "payroll.csv"].contains(&name))
     );
-    let said = ana.ends(0, "rewind session --turn 1 --only code --dry-run")?;
-    assert_has(&said, "are not reverted by turn: link;");
+    revert_the_merge(&company, &ana)?;
+    until_gone(&company, &ana)
+}
+
+/// It holds two turns, and a link.
+fn revert_the_merge(company: &Company, ana: &CommandLine) -> Result<()> {
+    let said = ana.ends(0, "rewind session --turn 2 --only code --dry-run")?;
+    assert_has(&said, "merge also holds other turns: link;");
+    ana.ends(0, "rewind session --turn 1 --only code --yes")?;
+    assert!(company.read("a.txt")? == "mine\n" && company.read("link").is_err());
+    ana.ends(0, "rewind session --undo --yes")?;
+    company.read("link")?;
     ana.ends(0, "undo --yes")?;
     assert!(
         company.read("a.txt")? == "mine\n"
             && company.read("link").is_err()
             && company.read(".env").is_ok()
     );
-    until_gone(&company, &ana)
+    Ok(())
 }
 
 #[test]

@@ -41,6 +41,6 @@ pub use retention::Retention;
 pub use session_work::SessionWork;
 pub use take_back::{
     HeadMoved, Left, MergeConflict, MergeSide, Plan, Planned, Reason, Restored, Reverts,
-    TakeBackScope, WorkStep, without_edits,
+    TakeBackScope, WorkStep, is_merge_reverted, merge_label, without_edits,
 };
 pub use tree::{PathChange, TreeEntry, named};

@@ -1,13 +1,25 @@
 //! What the events of a session say of its work on files: the calls of each turn, and which turns were undone.
 
 use crate::authors::Evidence;
+use aiex_contract::background::BackgroundEvent;
 use aiex_contract::{Content, Event, FileAccess, FileChange, Task, TurnEnd, TurnNumber};
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 /// The tool calls of a session, by turn.
 #[derive(Debug, Default)]
 pub struct SessionWork {
     pub(crate) turns: BTreeMap<TurnNumber, TurnWork>,
+    worker_stays: Vec<WorkerStay>,
+}
+
+/// The time from sending a session to a worker until it is sent again after a take.
+#[derive(Debug, Default)]
+pub(crate) struct WorkerStay {
+    /// The calls before the first take, each with its turn.
+    pub(crate) calls: BTreeMap<String, TurnNumber>,
+    /// The worker's trees that were merged.
+    pub(crate) taken: Vec<String>,
 }
 
 #[derive(Debug, Default)]
@@ -51,8 +63,33 @@ impl SessionWork {
         calls.flat_map(|call| &call.texts)
     }
 
+    /// The stays whose calls all belong to these turns. A merge does not say which turn made which of its changes.
+    pub(crate) fn stays_within(
+        &self,
+        turns: RangeInclusive<TurnNumber>,
+    ) -> impl Iterator<Item = &WorkerStay> {
+        self.worker_stays.iter().filter(move |stay| {
+            !stay.calls.is_empty() && stay.calls.values().all(|turn| turns.contains(turn))
+        })
+    }
+
+    fn open_stay(&mut self) -> Option<&mut WorkerStay> {
+        self.worker_stays
+            .last_mut()
+            .filter(|stay| stay.taken.is_empty())
+    }
+
     fn apply(&mut self, event: &Event) {
         match event {
+            Event::Background(BackgroundEvent::WorkerRequested { .. }) => {
+                let is_first = self.open_stay().is_none();
+                self.worker_stays.extend(is_first.then(WorkerStay::default));
+            }
+            Event::Background(BackgroundEvent::SessionTaken { tree }) => {
+                if let Some(stay) = self.worker_stays.last_mut() {
+                    stay.taken.push(tree.clone());
+                }
+            }
             Event::TurnStarted {
                 turn,
                 task: Task::Undo { turn: named },
@@ -65,6 +102,9 @@ impl SessionWork {
                 self.turns.entry(*turn).or_default().undoes = Some(undoes);
             }
             Event::ToolCallIntended { turn, call_id, .. } => {
+                if let Some(stay) = self.open_stay() {
+                    stay.calls.insert(call_id.clone(), *turn);
+                }
                 self.turns.entry(*turn).or_default().calls.push(Call {
                     id: call_id.clone(),
                     ..Call::default()

@@ -8,12 +8,14 @@ mod new_names;
 mod plan;
 mod steps;
 mod work_base;
+mod worker_merges;
 
 pub use carry_out::Restored;
 pub use lines::without_edits;
 pub use merge::{MergeConflict, MergeSide};
 pub use plan::{HeadMoved, Left, Plan, Planned, Reason, Reverts};
 pub use work_base::WorkStep;
+pub use worker_merges::{is_merge_reverted, merge_label};
 
 use crate::authors::Author;
 use crate::draft::Draft;
@@ -27,8 +29,10 @@ use aiex_project_files::Head;
 use decide::{Decision, PathVersion, Texts, decide};
 use new_names::keep_new_names;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use steps::{AttributedStep, StepSource, alone};
+use worker_merges::WorkerMerges;
 
 /// How much is taken back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -124,8 +128,7 @@ impl Checkpoints<'_> {
         turn: TurnNumber,
         scope: TakeBackScope,
     ) -> Result<Plan, Error> {
-        let calls = Vec::from_iter(work.turns.get(&turn).into_iter().flat_map(|it| &it.calls));
-        self.plan_calls(&calls, scope, |_| false)
+        self.plan_turns(work, turn..=turn, scope, |_| false)
     }
 
     /// Plans to take back a turn and all later ones, with the undos and rewinds since.
@@ -156,7 +159,7 @@ impl Checkpoints<'_> {
             !ids.contains(&it.call_id)
                 && reverted.any(|id| ids.contains(id) || is_later && of_session.contains(id))
         };
-        self.plan_calls(&calls, scope, reverts_one)
+        self.plan_turns(work, turn..=TurnNumber::MAX, scope, reverts_one)
     }
 
     /// Plans to take back an undo or a rewind, given as the checkpoint that it left.
@@ -201,14 +204,25 @@ impl Checkpoints<'_> {
         self.spare(plan)
     }
 
-    fn plan_calls(
+    fn plan_turns(
         &mut self,
-        calls: &[&Call],
+        work: &SessionWork,
+        turns: RangeInclusive<TurnNumber>,
         scope: TakeBackScope,
         between: impl Fn(&Checkpoint) -> bool,
     ) -> Result<Plan, Error> {
         let all = self.list()?;
-        let sources = StepSource::of_calls(calls, &all, between);
+        let calls = Vec::from_iter(work.turns.range(turns.clone()).flat_map(|it| &it.1.calls));
+        let merges = WorkerMerges::of(work, turns, &all);
+        let mut unmerged = calls.clone();
+        unmerged.retain(|call| !merges.calls.contains(&call.id));
+        let sources = StepSource::of_calls(&unmerged, &all, |other| {
+            between(other)
+                || merges
+                    .checkpoints
+                    .iter()
+                    .any(|it| it.number == other.number)
+        });
         let Some(first) = sources.first() else {
             return Ok(Plan::default());
         };
@@ -232,7 +246,10 @@ impl Checkpoints<'_> {
             .iter()
             .filter(|it| !it.texts.is_empty())
             .map(|it| &it.id);
-        let call_ids = BTreeSet::from_iter(call_ids.chain(with_texts).filter(|id| !id.is_empty()));
+        let call_ids = call_ids
+            .chain(with_texts)
+            .chain(merges.checkpoints.iter().map(|merge| &merge.label));
+        let call_ids = BTreeSet::from_iter(call_ids.filter(|id| !id.is_empty()));
         plan.reverts = Some(Reverts {
             call_ids: call_ids.into_iter().cloned().collect(),
             returns: false,

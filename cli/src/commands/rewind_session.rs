@@ -124,8 +124,9 @@ fn plan_rewind(
         refuse_changes_at_home(&events[at..])?
     } else {
         let work = session_work(invocation, &events)?;
-        warn_of_unrecorded(invocation, &session_id, &events, wanted)?;
-        TakeBack::plan(invocation, |store| store.plan_rewind(&work, wanted, scope))?
+        let files = TakeBack::plan(invocation, |store| store.plan_rewind(&work, wanted, scope))?;
+        warn_of_unrecorded(invocation, &session_id, &events, wanted, &files.plan)?;
+        files
     };
     let only = if args.only.is_some() {
         " --only code"

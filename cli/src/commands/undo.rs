@@ -78,13 +78,10 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
     {
         return of_take::run(invocation, &undoing.session_id, &take, args.change);
     }
-    if let Some(turn) = turn {
-        of_take::warn_of_unrecorded(invocation, &undoing.session_id, &events, turn)?;
-    }
     if args.turn == 0 {
         warn_of_later_changes(invocation, &work, turn)?;
     }
-    undo_turn(&undoing, &work, turn, scope, is_running(&summary))
+    undo_turn(&undoing, &events, &work, turn, scope, is_running(&summary))
 }
 
 /// Names what is newer than the `turn` that was chosen for the user, and stays.
@@ -124,6 +121,7 @@ fn warn_of_later_changes(
 
 fn undo_turn(
     undoing: &Undoing<'_>,
+    events: &[(u64, Event)],
     work: &SessionWork,
     turn: Option<u32>,
     scope: TakeBackScope,
@@ -148,7 +146,16 @@ fn undo_turn(
         other => return turn::run(invocation, undoing.order(other.unwrap_or(0))),
     };
     match TakeBack::plan(invocation, |store| store.plan_undo(work, turn, scope)) {
-        Ok(planned) => undoing.as_planned(work, turn, planned, turn_runs),
+        Ok(planned) => {
+            of_take::warn_of_unrecorded(
+                invocation,
+                &undoing.session_id,
+                events,
+                turn,
+                &planned.plan,
+            )?;
+            undoing.as_planned(work, turn, planned, turn_runs)
+        }
         // a project that is too large for checkpoints has only the session's record
         Err(Error::Refused {
             code: ErrorCode::LimitReached,

@@ -147,7 +147,7 @@ impl PlannedMerge {
             }
             let written = store.carry_out(
                 &self.plan,
-                &super::undo::label(id, &String::from(self.trees[1])),
+                &aiex_checkpoints::merge_label(id, &String::from(self.trees[1])),
                 "",
             )?;
             match written.left.first() {

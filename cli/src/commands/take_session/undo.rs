@@ -8,16 +8,12 @@ use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::take_back::Telling;
 use crate::session_calls::leave_note;
-use aiex_checkpoints::{Checkpoint, TakeBackScope};
+use aiex_checkpoints::{Checkpoint, Plan, TakeBackScope, is_merge_reverted, merge_label};
 use aiex_contract::background::BackgroundEvent;
 use aiex_contract::{ErrorCode, Event};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::path::Path;
-
-pub(super) fn label(session_id: &str, tree: &str) -> String {
-    format!("take session {session_id} ({tree:.8})")
-}
 
 fn undo_label(take: &Checkpoint) -> String {
     format!("undo the take of checkpoint {}", take.number)
@@ -46,17 +42,20 @@ pub(crate) fn last_take(
     Ok(standing_takes(invocation, id, since)?.pop())
 }
 
-/// A worker's turns record only texts, so whatever else its merge has brought stays when a turn is reverted.
+/// A worker's turns record only texts, so whatever else its merge has brought stays when only some of them are reverted.
 pub(crate) fn warn_of_unrecorded(
     invocation: &Invocation,
     id: &str,
     events: &[(u64, Event)],
     turn: u32,
+    plan: &Plan,
 ) -> Result<(), Error> {
     let since = events.iter().map(|it| &it.1).skip_while(
         |event| !matches!(event, Event::TurnStarted { turn: number, .. } if *number == turn),
     );
-    for take in standing_takes(invocation, id, since)? {
+    let mut takes = standing_takes(invocation, id, since)?;
+    takes.retain(|take| !plan.reverts_merge(take));
+    for take in takes {
         let paths = with_store(invocation, |store| {
             let texts = store.changed_texts(take.before, take.tree())?;
             let texts = BTreeSet::from_iter(texts.iter().map(|it| Path::new(&it.path)));
@@ -66,7 +65,7 @@ pub(crate) fn warn_of_unrecorded(
         })?;
         if !paths.is_empty() {
             invocation.output.warn(&format!(
-                "links, modes and binary files that came from a worker are not reverted by turn: {}; `aiex undo` without --turn reverts a whole merge, here checkpoint {}",
+                "links, modes and binary files stay, as the worker's merge also holds other turns: {}; `aiex undo` without --turn reverts a whole merge, here checkpoint {}",
                 aiex_checkpoints::named(&paths),
                 take.number
             ));
@@ -82,7 +81,7 @@ fn standing_takes<'e>(
     events: impl Iterator<Item = &'e Event>,
 ) -> Result<Vec<Checkpoint>, Error> {
     let labels = Vec::from_iter(events.filter_map(|event| match event {
-        Event::Background(BackgroundEvent::SessionTaken { tree }) => Some(label(id, tree)),
+        Event::Background(BackgroundEvent::SessionTaken { tree }) => Some(merge_label(id, tree)),
         _ => None,
     }));
     if labels.is_empty() {
@@ -90,7 +89,9 @@ fn standing_takes<'e>(
     }
     let all = with_store(invocation, |store| Ok(store.list()?))?;
     let stands = |take: &&Checkpoint| {
-        labels.contains(&take.label) && all.iter().all(|it| it.label != undo_label(take))
+        labels.contains(&take.label)
+            && !is_merge_reverted(take, &all)
+            && all.iter().all(|it| it.label != undo_label(take))
     };
     Ok(all.iter().filter(stands).cloned().collect())
 }
