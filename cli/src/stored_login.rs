@@ -72,6 +72,12 @@ impl LoginFile {
         Ok(Some(token))
     }
 
+    /// True while the stored token has not expired.
+    pub(crate) fn has_valid_token(&self) -> bool {
+        let stored = self.read().ok().flatten();
+        stored.is_some_and(|login| now_unix_ms() < login.expires_unix_ms)
+    }
+
     /// The login, renewed if half of its time is over.
     pub(crate) fn current(&self) -> Result<Option<StoredLogin>, Error> {
         let known = self.read()?;

@@ -53,6 +53,7 @@ pub(super) fn login(
         };
         tokio::time::timeout(PATIENCE, flow).await.map_err(late)?
     })?;
+    let replaces_one = !id_token_stdin && file.has_valid_token();
     file.save(&login)?;
     let Login {
         user, roles, team, ..
@@ -65,6 +66,9 @@ pub(super) fn login(
         };
         printable(&format!("logged in as {user} ({}){team}", roles.join(", "))).into_owned()
     })?;
+    if replaces_one {
+        output.note("the earlier login on this machine stays valid until it expires, for the tasks that use it; to revoke a login, run `aiex logout` before you log in again");
+    }
     if login.renewal.is_empty() && !id_token_stdin {
         output.warn(
             "this login cannot be renewed: the identity provider has to grant offline_access",
