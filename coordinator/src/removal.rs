@@ -43,7 +43,13 @@ pub(crate) async fn check_at_start(local: &LocalNode) -> Result<(), Error> {
     {
         answered.extend(answer);
     }
-    check_member(&local.table(), local.node)
+    check_member(&local.table(), local.node)?;
+    if !Quorum::of(&voters, |node| answered.contains(&node)).holds() {
+        tracing::info!(
+            "no majority of the members answers yet; if they have removed this node, it stops as soon as one of them says so"
+        );
+    }
+    Ok(())
 }
 
 /// Asks the others in turn, and ends the node once it is removed.
