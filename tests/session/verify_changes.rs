@@ -111,16 +111,19 @@ fn lines_partitions_and_a_map_of_its_own_work_as_in_ci() -> Result<()> {
             "1 test, 0 failures in 1 of 2 files",
         ),
         ("-- --partitions 2", 0, "mix test left out 1 file"),
-        ("-- --nonsense", 8, "mix test refuses an option: --nonsense"),
+        ("-- --nonsense", 2, "mix test refuses an option: --nonsense"),
         ("--map ../maps", 0, "in 2 of 2 files"),
+        (
+            "--map ../maps -- --trace",
+            0,
+            "recorded with other options for mix test",
+        ),
         ("--map ../maps", 0, "in 0 of 2 files"),
         ("--map ../others", 0, "in 2 of 2 files"),
     ] {
         let mut command = cli.command(["verify", "changes"].into_iter().chain(words.split(' ')))?;
-        check_has(
-            aiex_tests::run_to_end(command.env("MIX_TEST_PARTITION", "2"))?.expect(exit)?,
-            &[wanted],
-        )?;
+        let ran = aiex_tests::run_to_end(command.env("MIX_TEST_PARTITION", "2"))?;
+        check_has(&format!("{}{}", ran.expect(exit)?, ran.stderr), &[wanted])?;
     }
     world.git(&["add", "."])?;
     world.git(&["commit", "-qm", "Test"])?;

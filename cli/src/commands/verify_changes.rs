@@ -92,6 +92,12 @@ async fn verify(
         }
         let report = once(invocation, host, args, requested).await?;
         output.rest();
+        if let Some(obstacle) = report.verdict.as_ref().and_then(Verdict::obstacle)
+            && !args.arguments.is_empty()
+            && aiex_tools::is_refused_option(obstacle)
+        {
+            return Err(Error::usage(&obstacle.cause, &obstacle.remedy));
+        }
         if !report.partly_staged.is_empty() {
             output.warn(&printable(&format!("the staged version of {} differs from the working tree, and was not verified; use `git add`, or `git stash --keep-index`", report.partly_staged.join(", "))));
         }

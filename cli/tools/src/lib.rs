@@ -49,8 +49,9 @@ pub use aiex_contract::{
     ToolOutcome, ToolStatus, UNCHANGED, Verdict, VerdictOutcome, VerdictStep,
 };
 pub use aiex_verification::{
-    FileChange, Grant, SyntaxCheck, SyntaxProblem, VerdictPurpose, describe, migrations::Rehearsal,
-    output_sanitizing::OUTPUT_BYTES_MAX, suite_projects, test_changes::TestChangeRule,
+    FileChange, Grant, SyntaxCheck, SyntaxProblem, VerdictPurpose, blame::is_refused_option,
+    describe, migrations::Rehearsal, output_sanitizing::OUTPUT_BYTES_MAX, suite_projects,
+    test_changes::TestChangeRule,
 };
 pub use allowed_roots::SCRATCH;
 pub use background_commands::BackgroundCommands;

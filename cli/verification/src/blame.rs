@@ -8,7 +8,7 @@ mod tests;
 
 use std::{collections::BTreeSet, time::Duration};
 
-use aiex_contract::TestStandings;
+use aiex_contract::{Obstacle, TestStandings};
 
 use crate::{
     VerdictPurpose, is_same_failure, is_source_error,
@@ -22,6 +22,7 @@ pub use suite_run::SuiteRun;
 
 /// What `mix test --warnings-as-errors` says after tests that passed; an alias may give that option.
 const ABORTED: &str = "Test suite aborted after successful execution due to warnings";
+const REFUSED_OPTION: &str = "mix test refuses an option: ";
 const WRONG_OPTION: &str = "** (Mix) Could not invoke task \"test\"";
 const COMPILE_ERROR: &str = "== Compilation error in file ";
 /// In a warm VM, in a new one, without the change, and once more.
@@ -103,7 +104,7 @@ pub fn next(inquiry: &Inquiry<'_>, done: &Reruns) -> Decided<Blame> {
         .filter(|_| !is_alias_changed)
     {
         let cause = format!(
-            "mix test refuses an option: {}",
+            "{REFUSED_OPTION}{}",
             rest.lines().nth(1).unwrap_or_default()
         );
         return Err(Undecided::Blocked(Blocked::new(
@@ -112,6 +113,11 @@ pub fn next(inquiry: &Inquiry<'_>, done: &Reruns) -> Decided<Blame> {
         )));
     }
     inquiry.of_start(done)
+}
+
+/// True when the tests did not run because `mix test` does not know one of its options.
+pub fn is_refused_option(obstacle: &Obstacle) -> bool {
+    obstacle.cause.starts_with(REFUSED_OPTION)
 }
 
 /// The ruling without any further run, for a person who watches. `old` are failures that the base was seen to have.

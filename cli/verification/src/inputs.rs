@@ -16,7 +16,7 @@ pub type FileHashes = BTreeMap<String, u64>;
 /// The order of the variants is part of the test map's format.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Input {
-    /// What no recording sees. Every test file depends on it.
+    /// All of the set-up in one, in the records of 0.4.0.
     Environment,
     /// Module, name and arity.
     Function(String, String, u8),
@@ -45,6 +45,54 @@ pub enum Input {
     IgnoredFile(String),
     /// Whether a module exports the function of this name and arity.
     Exported(String, String, u8),
+    /// What no recording sees. Every test file depends on it.
+    SetUp(SetUpPart),
+}
+
+/// The order of the variants is part of the test map's format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum SetUpPart {
+    Toolchain,
+    Configuration,
+    /// See [`Layout::is_environment`].
+    BuildFiles,
+    Dependencies,
+    Protocols,
+    Grants,
+    Options,
+}
+
+impl SetUpPart {
+    pub(crate) const ALL: [Self; 7] = [
+        Self::Toolchain,
+        Self::Configuration,
+        Self::BuildFiles,
+        Self::Dependencies,
+        Self::Protocols,
+        Self::Grants,
+        Self::Options,
+    ];
+
+    /// Completes "recorded with".
+    pub(crate) const fn other(self) -> &'static str {
+        match self {
+            Self::Toolchain => "another version of Elixir or OTP",
+            Self::Configuration => "other configuration",
+            Self::BuildFiles => "other migrations or build files",
+            Self::Dependencies => "other dependencies",
+            Self::Protocols => "other protocol implementations",
+            Self::Grants => "other grants or environment variables",
+            Self::Options => "other options for mix test",
+        }
+    }
+}
+
+/// The set-up outside of the project's own files, each part as a text that changes with it.
+#[derive(Debug, Default)]
+pub struct MachineSetUp {
+    pub dependencies: String,
+    pub grants: String,
+    pub options: String,
 }
 
 /// The files that Git ignores. They may be many and large, so only those are hashed that a test has read.
@@ -56,7 +104,7 @@ pub trait IgnoredFiles: std::fmt::Debug {
 impl std::fmt::Display for Input {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Environment => out.write_str("the set-up"),
+            Self::Environment | Self::SetUp(_) => out.write_str("the set-up"),
             Self::Function(module, name, arity) | Self::Exported(module, name, arity) => {
                 write!(out, "{module}.{name}/{arity}")
             }
@@ -87,6 +135,7 @@ impl Input {
             | Self::Declarations(module)
             | Self::Exists(module) => Some(module),
             Self::Environment
+            | Self::SetUp(_)
             | Self::OtherFiles
             | Self::Base(_)
             | Self::OldFailure(_)
@@ -105,6 +154,7 @@ pub struct Inputs {
     pub(crate) modules: HashMap<String, Arc<CompiledModule>>,
     pub(crate) files: FileHashes,
     pub(crate) environment: u64,
+    pub(crate) set_up: BTreeMap<SetUpPart, u64>,
     pub(crate) other_files: u64,
     /// Names the trees that failures are compared with.
     pub base: u64,
@@ -112,12 +162,11 @@ pub struct Inputs {
 }
 
 impl Inputs {
-    /// `machine` stands for the dependencies and the grants.
     pub fn new(
         modules: &[Arc<CompiledModule>],
         files: FileHashes,
         layout: &Layout,
-        machine: &str,
+        machine: &MachineSetUp,
     ) -> Self {
         let unseen = Vec::from_iter(files.iter().filter(|it| layout.is_environment(it.0)));
         // a new implementation changes what a library does, with no call into the project before
@@ -126,10 +175,30 @@ impl Inputs {
             .filter(|it| it.implements_protocol)
             .map(|it| &it.name));
         let others = Vec::from_iter(files.iter().filter(|(path, _)| !layout.is_code(path)));
+        let MachineSetUp {
+            dependencies,
+            grants,
+            options,
+        } = machine;
+        let Layout {
+            toolchain,
+            settings,
+            ..
+        } = layout;
+        let hash_of = |part| match part {
+            SetUpPart::Toolchain => hash(toolchain.as_bytes()),
+            SetUpPart::Configuration => hash(settings.as_bytes()),
+            SetUpPart::BuildFiles => hash(format!("{unseen:?}").as_bytes()),
+            SetUpPart::Dependencies => hash(dependencies.as_bytes()),
+            SetUpPart::Protocols => implementations,
+            SetUpPart::Grants => hash(grants.as_bytes()),
+            SetUpPart::Options => hash(options.as_bytes()),
+        };
         Self {
+            set_up: SetUpPart::ALL.map(|part| (part, hash_of(part))).into(),
             other_files: hash(format!("{others:?}").as_bytes()),
             environment: hash(
-                format!("{} {machine} {implementations} {unseen:?}", layout.settings).as_bytes(),
+                format!("{toolchain}{settings} {dependencies} {grants} {options} {implementations} {unseen:?}").as_bytes(),
             ),
             modules: modules
                 .iter()
@@ -148,6 +217,7 @@ impl Inputs {
         };
         match input {
             Input::Environment => self.environment,
+            Input::SetUp(part) => self.set_up.get(part).copied().unwrap_or(0),
             Input::OtherFiles => self.other_files,
             Input::Base(_) | Input::SkippedTest(_) => 0,
             Input::OldFailure(_) => self.base,

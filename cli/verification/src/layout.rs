@@ -14,7 +14,9 @@ pub struct Layout {
     pub tests: BTreeSet<String>,
     /// Modules that were compiled beside Mix's build, as atoms.
     pub edited: Vec<String>,
-    /// The versions of Elixir and OTP, and hashes of the configuration.
+    /// The versions of Elixir and OTP.
+    pub(crate) toolchain: String,
+    /// Hashes of the configuration.
     pub(crate) settings: String,
     directories: Vec<String>,
     compiled: BTreeSet<String>,
@@ -36,6 +38,7 @@ impl Layout {
             };
             match kind {
                 "records" => layout.can_record = value == "true",
+                "toolchain" => layout.toolchain += value,
                 "setting" => layout.settings += value,
                 "application" => layout.applications.push(value.to_owned()),
                 "edited" => layout.edited.push(value.to_owned()),

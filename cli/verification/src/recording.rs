@@ -7,7 +7,7 @@ use std::{
 
 use crate::{
     beam::{CompiledCall, CompiledFunction, module_name},
-    inputs::{Input, Inputs},
+    inputs::{Input, Inputs, SetUpPart},
     is_elixir,
 };
 
@@ -85,7 +85,7 @@ impl<'r> Recording<'r> {
         let mut run = Self {
             now,
             root,
-            common: [Input::Environment].into(),
+            common: SetUpPart::ALL.map(Input::SetUp).into(),
             compiled: BTreeMap::new(),
             files: BTreeMap::new(),
             has_native_code: false,

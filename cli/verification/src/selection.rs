@@ -9,7 +9,7 @@ use aiex_syntax::chunk::{ChunkKind, FunctionKind};
 
 use crate::{
     FileChange,
-    inputs::{Input, Inputs},
+    inputs::{Input, Inputs, SetUpPart},
     layout::Layout,
     mentions, mirrored_test, module_names,
     test_map::Outdated,
@@ -21,8 +21,6 @@ const EDIT_BUDGET_MS: u64 = 20_000;
 const UNKNOWN_MS: u64 = 1_000;
 /// So few files are not worth another verdict.
 const UNDEFERRED_MAX: usize = 10;
-
-const OTHER_SET_UP: &str = "the test map was recorded with other configuration, migrations, dependencies, protocol implementations, grants, options or another Elixir";
 
 /// How likely a file is to fail, the likeliest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -128,10 +126,12 @@ pub fn why_all<'p>(
     }
     let is_set_up = |path: &&String| layout.is_environment(path) || path.contains("config/");
     match outdated.values().find_map(|why| why.shared) {
-        Some(Input::Environment) => changed.find(is_set_up).map_or_else(
-            || OTHER_SET_UP.to_owned(),
-            |path| format!("the set-up has changed, for example {path}"),
-        ),
+        Some(
+            Input::SetUp(SetUpPart::Configuration | SetUpPart::BuildFiles) | Input::Environment,
+        ) if let Some(path) = changed.find(is_set_up) => {
+            format!("the set-up has changed, for example {path}")
+        }
+        Some(Input::SetUp(part)) => format!("the test map was recorded with {}", part.other()),
         Some(input) => format!("{input} has changed, and all tests depend on it"),
         None if outdated.values().all(|why| why.duration_ms.is_none()) => {
             "none has a record in the test map yet".to_owned()

@@ -11,10 +11,8 @@ defmodule Aiex.Layout do
 
     lines =
       [records: Aiex.Coverage.available?() and Aiex.Hooks.available?(), directory: File.cwd!()] ++
-        for(
-          it <- [System.version(), System.otp_release() | Enum.sort(settings)],
-          do: {:setting, it}
-        ) ++
+        [toolchain: System.version(), toolchain: System.otp_release()] ++
+        for(hash <- Enum.sort(settings), do: {:setting, hash}) ++
         Enum.flat_map(applications(), &application/1) ++
         for(module <- Aiex.EditedFiles.modules(), do: {:edited, module}) ++
         for({root, config} <- projects(), file <- tests(root, config), do: {:test, file})

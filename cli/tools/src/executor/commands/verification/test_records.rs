@@ -12,7 +12,7 @@ use std::{
 
 use aiex_verification::{
     beam::CompiledModule,
-    inputs::Inputs,
+    inputs::{Inputs, MachineSetUp},
     kept_tests::KeptTests,
     layout::Layout,
     obstacles::Blocked,
@@ -52,7 +52,7 @@ pub(super) struct Suite {
     /// What the VM has asked of the machine so far.
     pub(super) needs: String,
     modules: Vec<Arc<CompiledModule>>,
-    machine: String,
+    machine: MachineSetUp,
 }
 
 impl Suite {
@@ -110,12 +110,11 @@ impl Verifier<'_> {
             modules = self.modules(project, &layout, &answer)?;
             let mut variables = self.tools.passed_variables();
             variables.retain(|(name, _)| !["USER", "LOGNAME"].contains(&name.as_str()));
-            machine = format!(
-                "{} {variables:?} {:?} {:?}",
-                self.dependencies_hash(project),
-                self.tools.services(),
-                options.arguments
-            );
+            machine = MachineSetUp {
+                dependencies: self.dependencies_hash(project),
+                grants: format!("{variables:?} {:?}", self.tools.services()),
+                options: format!("{:?}", options.arguments),
+            };
             map = TestMap::from_bytes(&fs::read(self.map_file(project)).unwrap_or_default());
             kept = KeptTests::from_bytes(&fs::read(self.kept_file(project)).unwrap_or_default());
         }

@@ -45,7 +45,7 @@ struct ProjectTests {
     prefix: String,
     files: TestFiles,
     ran: Tally,
-    /// What the person gave to `mix test`, quoted for a shell.
+    /// What the person gave to `mix test`.
     words: Vec<String>,
     /// Files that Mix did not run.
     left_out: usize,
@@ -91,12 +91,7 @@ impl TestsSummary {
             prefix,
             files,
             ran: Tally::default(),
-            words: self
-                .options
-                .words(project)
-                .iter()
-                .map(|word| shell_word(word))
-                .collect(),
+            words: self.options.words(project),
             left_out: 0,
             why_all: selection.why_all.clone(),
             old_failures: selection.old_failures.clone(),
@@ -140,13 +135,8 @@ impl TestsSummary {
         let mut new = ran.failures();
         new.retain(|test| !blame.tests.failing_before.contains(&test.label()));
         let repeat = new.first().and_then(|test| test.seed).map(|seed| {
-            let files = Vec::from_iter(
-                files_of(&new)
-                    .iter()
-                    .chain(&self.options.arguments)
-                    .map(|file| shell_word(file)),
-            );
-            format!("to repeat: mix test {} --seed {seed}", files.join(" "))
+            let given = self.projects.last().map_or(&[][..], |it| &it.words);
+            to_repeat(&files_of(&new), given, &self.options.arguments, seed)
         });
         let prefix = self.projects.last().map_or("", |project| &project.prefix);
         self.remarks.extend(
@@ -338,7 +328,7 @@ impl TestsSummary {
 impl ProjectTests {
     fn remarks(&self) -> impl Iterator<Item = String> {
         let old = self.old_failures.len();
-        let words = self.words.join(" ");
+        let words = shell_words(&self.words);
         let left_out = counted(self.left_out, "file");
         let run = if self.files.deferred > 0 {
             "have to run"
@@ -376,6 +366,23 @@ impl ProjectTests {
     }
 }
 
+/// A failed file keeps the lines with which it was `given`.
+fn to_repeat(failed: &[String], given: &[String], arguments: &[String], seed: i64) -> String {
+    let mut words = Vec::from_iter(failed.iter().map(|file| {
+        let has_lines = |word: &&String| word.starts_with(&format!("{file}:"));
+        given.iter().find(has_lines).unwrap_or(file).clone()
+    }));
+    words.extend_from_slice(arguments);
+    if !arguments.iter().any(|word| word.starts_with("--seed")) {
+        words.extend(["--seed".to_owned(), seed.to_string()]);
+    }
+    format!("to repeat: mix test {}", shell_words(&words))
+}
+
+fn shell_words(words: &[String]) -> String {
+    Vec::from_iter(words.iter().map(|word| shell_word(word))).join(" ")
+}
+
 fn shell_word(text: &str) -> String {
     if text
         .chars()
@@ -385,4 +392,18 @@ fn shell_word(text: &str) -> String {
     } else {
         format!("'{}'", text.replace('\'', r"'\''"))
     }
+}
+
+#[test]
+fn the_command_to_repeat_keeps_lines_and_has_one_seed() {
+    let words = |text: &str| Vec::from_iter(text.split_whitespace().map(str::to_owned));
+    let (failed, given) = (words("a_test.exs b_test.exs"), words("a_test.exs:3:9 ."));
+    assert_eq!(
+        to_repeat(&failed, &given, &[], 7),
+        "to repeat: mix test a_test.exs:3:9 b_test.exs --seed 7"
+    );
+    assert_eq!(
+        to_repeat(&failed[1..], &[], &words("--seed 7"), 7),
+        "to repeat: mix test b_test.exs --seed 7"
+    );
 }
