@@ -4,7 +4,8 @@ import { execFileSync } from "node:child_process";
 import { createRequire } from "node:module";
 
 const require = createRequire(import.meta.url);
-const validator = new (require("html-validate").HtmlValidate)({ extends: ["html-validate:recommended"] });
+// Pages show files as they are, with their trailing whitespace.
+const validator = new (require("html-validate").HtmlValidate)({ extends: ["html-validate:recommended"], rules: { "no-trailing-whitespace": "off" } });
 export const browser = await require("playwright-core").chromium.launch({
   executablePath: "/usr/bin/chromium",
   args: ["--no-proxy-server", "--host-resolver-rules=MAP *localhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
@@ -46,7 +47,8 @@ export async function judge(page, name) {
   await page.waitForLoadState();
   const html = await page.evaluate(async () => (await fetch(location.href)).text());
   for (const it of (await validator.validateString(html)).results.flatMap((result) => result.messages)) {
-    findings.add(`${name}: ${it.ruleId}: ${it.message} at ${it.selector}`);
+    const place = it.selector ?? JSON.stringify(html.slice(Math.max(0, it.offset - 80), it.offset + 20));
+    findings.add(`${name}: ${it.ruleId}: ${it.message} at ${place}`);
   }
   if (await page.locator(".injected, [href^=javascript], #main img").count()) findings.add(`${name}: text became markup`);
   await page.evaluate(require("axe-core").source);
