@@ -1,7 +1,9 @@
 //! `docs/tutorial.md` word for word, in an empty home.
 
-use aiex_tests::{CommandLine, binary, run_to_end};
+use aiex_scripted_provider::{Script, Step};
+use aiex_tests::{CommandLine, ScriptedModel, binary, run_to_end};
 use anyhow::{Context, Result, ensure};
+use serde_json::json;
 use std::fmt::Write as _;
 
 const TUTORIAL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/tutorial.md");
@@ -27,6 +29,22 @@ fn commands(page: &str) -> Vec<(String, Vec<&str>)> {
     commands
 }
 
+/// Breaks the reader's test, and repairs it.
+fn model() -> Result<ScriptedModel> {
+    let edit = |old: &str, new: &str| {
+        let edits = json!([{"old": old, "new": new}]);
+        Step::tool(
+            "edit_file",
+            json!({"path": "lib/shop/cart.ex", "edits": edits}),
+        )
+    };
+    ScriptedModel::start(Script::of_steps([
+        edit("sum(prices) >= 5000", "prices == []"),
+        edit("prices == []", "prices == [] or sum(prices) >= 5000"),
+        Step::text("An empty cart now ships for free."),
+    ]))
+}
+
 #[test]
 fn the_tutorial_shows_what_its_commands_print() -> Result<()> {
     let (page, home) = (std::fs::read_to_string(TUTORIAL)?, tempfile::tempdir()?);
@@ -37,7 +55,16 @@ fn the_tutorial_shows_what_its_commands_print() -> Result<()> {
         "set -e; exec 2>&1; PATH='{}':$PATH; trap 'aiex stop local' EXIT\n",
         programs.display()
     );
+    let model = model()?;
     for (command, _) in &commands {
+        // the reader has a key from here on
+        if command.starts_with("aiex create config") {
+            writeln!(
+                script,
+                "export OLLAMA_HOST=127.0.0.1:0 OPENAI_API_KEY=sk-test OPENAI_BASE_URL={}/v1",
+                model.root()
+            )?;
+        }
         writeln!(script, "{command}\nprintf '{NEXT}'")?;
     }
     let user = CommandLine::new(home.path(), home.path(), None)?;
