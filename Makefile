@@ -73,11 +73,11 @@ check: ## all formatters, linters and type checkers, and that every test is run;
 	@tests/suite check
 	cargo fmt --all --check
 	shellcheck $$(grep -ls '^#!.*sh$$' packaging/* tests/{kubernetes,coverage,installers}/*) tests/{setup,suite,timed,platforms,installed_programs} \
-		cli/tools/src/executor/commands/*.sh packaging/ci/* tests/console/with_clock node/console/assets/renew .ci/run
+		cli/tools/src/executor/commands/*.sh packaging/ci/{comment,follow-up} tests/console/with_clock node/console/assets/renew .ci/run
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
 	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs tests/session/editors/hosted.mjs
 	$(AIEX_CACHE)/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --target esnext node/console/assets/console.js
-	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml
+	$(AIEX_CACHE)/actionlint/bin/actionlint .github/workflows/*.yml packaging/ci/workflow.yml
 	$(KUBE) ruff check --no-cache --select E4,E7,E9,F . $$(git grep -l '^#!.*python')
 	$(KUBE) mypy --strict --scripts-are-modules --cache-dir $(AIEX_CACHE)/mypy tests/kubernetes tests/screens packaging/sbom \
 		tests/supply_chain/advisories tests/source_times tests/keycloak tests/coverage/summary tests/bench/{evaluate,verify,plot_commits} tests/release_check
