@@ -18,9 +18,9 @@ impl Group {
             // What is told of the leader follows the election with a delay; an older term must not be claimed from it.
             let mut leadership = self.leadership();
             loop {
-                let accept_tls = self.confirm_leadership().await?;
+                let term = self.confirm_leadership().await?;
                 let now = *leadership
-                    .wait_for(|now| now.term > accept_tls || (now.term == accept_tls && now.ready))
+                    .wait_for(|now| now.term > term || (now.term == term && now.ready))
                     .await
                     .map_err(|_| unavailable("the Raft group has stopped"))?;
                 if now.ready {

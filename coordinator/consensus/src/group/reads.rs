@@ -30,8 +30,8 @@ impl Group {
         F: FnOnce(&dyn StateReader) -> R + Send + 'static,
         R: Send + 'static,
     {
-        let accept_tls = self.raft.ensure_linearizable(self.linearizable()).await;
-        accept_tls.map_err(read_error)?;
+        let confirmed = self.raft.ensure_linearizable(self.linearizable()).await;
+        confirmed.map_err(read_error)?;
         self.read_local(read).await
     }
 
