@@ -139,7 +139,7 @@ impl fmt::Display for Destination {
 }
 
 /// Loopback, private, link-local, shared, reserved and multicast ranges, and the metadata services of clouds.
-fn is_internal(address: IpAddr) -> bool {
+pub(crate) fn is_internal(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(address) => matches!(
             address.octets(),

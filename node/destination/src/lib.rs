@@ -9,4 +9,4 @@ mod resolve;
 pub use destination::{Destination, RemoteHost, TLS_PORT, unlisted_loopback};
 pub use error::Error;
 pub use refusal::{REASON_BYTES_MAX, with_reason};
-pub use resolve::{addresses, listed_addresses};
+pub use resolve::{addresses, is_private, listed_addresses};

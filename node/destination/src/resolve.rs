@@ -1,5 +1,6 @@
 //! Looks up the addresses of a destination. Blocking.
 
+use crate::destination::is_internal;
 use crate::{Destination, Error, TLS_PORT};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
 
@@ -30,6 +31,11 @@ pub fn addresses(destination: &Destination) -> Result<Vec<IpAddr>, Error> {
             .collect())
     };
     destination.host.addresses(resolve, is_own)
+}
+
+/// True for an address of this machine or of an internal network.
+pub fn is_private(address: IpAddr) -> bool {
+    is_internal(address) || is_own(address)
 }
 
 /// This machine reaches an address of its own from that same address. Asks the routing table; sends nothing.

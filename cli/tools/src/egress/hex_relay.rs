@@ -2,13 +2,21 @@
 //! in the sandbox would be the model's to read. Hex still checks signatures and checksums.
 
 use std::io::{self, Read};
+use std::net::SocketAddr;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use reqwest::{
+    Url,
+    blocking::{Client, Response},
+    redirect::Policy,
+};
 
 use super::Served;
 use crate::git_words::has;
 
 pub(super) const RELAY_HOST: &str = "hex.aiex.invalid";
+/// Redirects from one origin to another, for one file.
+const REDIRECTS_MAX: usize = 10;
 
 /// Not `Debug`: it holds a key.
 pub(crate) struct HexRepository {
@@ -43,7 +51,7 @@ impl HexRepository {
 
     /// `HOST:PORT`.
     pub(super) fn authority(&self) -> Option<String> {
-        let url = reqwest::Url::parse(&self.url).ok()?;
+        let url = Url::parse(&self.url).ok()?;
         Some(format!(
             "{}:{}",
             url.host_str()?,
@@ -82,23 +90,15 @@ impl HexRepository {
             return Err("it is not a file of a Hex repository".into());
         }
         let _installed_before = rustls::crypto::ring::default_provider().install_default();
-        let is_local = self
-            .authority()
-            .is_some_and(|it| it.starts_with("localhost:") || it.starts_with("127.0.0.1:"));
-        let client = reqwest::blocking::Client::builder()
-            .user_agent("aiex")
-            .referer(false);
-        let client = if is_local { client.no_proxy() } else { client };
-        let request = client
-            .build()
-            .map_err(failure)?
-            .get(format!("{}/{file}", self.url.trim_end_matches('/')));
+        let url = Url::parse(&format!("{}/{file}", self.url.trim_end_matches('/')))
+            .map_err(io::Error::other)?;
+        let request = client_for(&url, &[])?.get(url.clone());
         let request = if self.has_key() {
             request.header("authorization", &self.key)
         } else {
             request
         };
-        let response = request.send().map_err(failure)?;
+        let response = follow_redirects(&url, request.send().map_err(failure)?)?;
         let head = format!(
             "HTTP/1.1 {}\r\nConnection: close\r\n\r\n",
             response.status()
@@ -112,6 +112,62 @@ impl HexRepository {
     }
 }
 
+/// Follows only the redirects within the origin of `url`: after two redirects, reqwest would send the key to another.
+/// Dials the `checked` addresses, if there are any, instead of looking the name up again.
+fn client_for(url: &Url, checked: &[SocketAddr]) -> io::Result<Client> {
+    let origin = url.origin();
+    let within_origin = Policy::custom(move |attempt| {
+        if attempt.url().origin() == origin {
+            Policy::default().redirect(attempt)
+        } else {
+            attempt.stop()
+        }
+    });
+    let mut client = Client::builder()
+        .user_agent("aiex")
+        .referer(false)
+        .redirect(within_origin);
+    if matches!(url.host_str(), Some("localhost" | "127.0.0.1")) {
+        client = client.no_proxy();
+    }
+    if let Some(name) = url.domain().filter(|_| !checked.is_empty()) {
+        client = client.resolve_to_addrs(name, checked);
+    }
+    client.build().map_err(failure)
+}
+
+/// Follows the redirects to other origins, such as a CDN, without the key.
+fn follow_redirects(repository: &Url, mut response: Response) -> Served<Response> {
+    // behind an HTTP proxy, names may not resolve here
+    let resolve = |url: &Url| url.socket_addrs(|| None).unwrap_or_default();
+    for _ in 0..REDIRECTS_MAX {
+        let Some(next) = redirect_target(&response) else {
+            return Ok(response);
+        };
+        let addresses = resolve(&next);
+        if leads_inwards(&resolve(repository), &addresses) {
+            return Err("the repository is public, but redirects to an internal address".into());
+        }
+        let request = client_for(&next, &addresses)?.get(next);
+        response = request.send().map_err(failure)?;
+    }
+    Err("the repository redirects too many times".into())
+}
+
+fn redirect_target(response: &Response) -> Option<Url> {
+    if !response.status().is_redirection() {
+        return None;
+    }
+    let location = response.headers().get("location")?.to_str().ok()?;
+    response.url().join(location).ok()
+}
+
+/// A private mirror may keep its files on another private host.
+fn leads_inwards(from: &[SocketAddr], to: &[SocketAddr]) -> bool {
+    let is_private = |address: &SocketAddr| aiex_destination::is_private(address.ip());
+    to.iter().any(is_private) && !from.iter().any(is_private)
+}
+
 /// The innermost cause; the address may hold a password.
 fn failure(error: reqwest::Error) -> io::Error {
     let error = error.without_url();
@@ -123,6 +179,45 @@ fn failure(error: reqwest::Error) -> io::Error {
 mod tests {
     use super::*;
     use std::io::{BufRead as _, Write as _};
+
+    /// Redirects one request to each location, or answers it at `None`. Gives the heads of the requests.
+    fn serve(locations: Vec<Option<String>>) -> (SocketAddr, std::thread::JoinHandle<String>) {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        let server = std::thread::spawn(move || {
+            let mut heads = String::new();
+            for location in locations {
+                let mut stream = listener.accept().unwrap().0;
+                let lines = io::BufReader::new(&stream).lines().map(Result::unwrap);
+                heads.extend(lines.take_while(|line| !line.is_empty()));
+                let status = match location {
+                    Some(location) => format!("302 Found\r\nLocation: {location}"),
+                    None => "200 OK".to_owned(),
+                };
+                let answer = format!("HTTP/1.1 {status}\r\nConnection: close\r\n\r\ntarball");
+                stream.write_all(answer.as_bytes()).unwrap();
+            }
+            heads
+        });
+        (address, server)
+    }
+
+    #[test]
+    fn redirects_carry_no_key_and_lead_inwards_only_from_a_private_mirror() {
+        let (cdn, cdn_server) = serve(vec![Some("/second".to_owned()), None]);
+        let (mirror, mirror_server) = serve(vec![Some(format!("http://{cdn}/first"))]);
+        let repository = HexRepository {
+            name: "acme".into(),
+            url: format!("http://{mirror}"),
+            public_key: String::new(),
+            key: "k3y".into(),
+        };
+        let answer = io::read_to_string(repository.fetch("tarballs/coin").unwrap()).unwrap();
+        assert!(answer.ends_with("tarball"), "{answer}");
+        assert!(mirror_server.join().unwrap().contains("k3y"));
+        assert!(!cdn_server.join().unwrap().contains("k3y"));
+        assert!(leads_inwards(&[], &[cdn]));
+    }
 
     #[test]
     fn the_key_goes_to_the_repository_and_never_comes_back() {
