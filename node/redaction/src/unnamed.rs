@@ -9,8 +9,6 @@ pub(crate) const KIND: &str = "unnamed";
 const WORD_BYTES: RangeInclusive<usize> = 12..=128;
 /// A shorter word without quotes may be a name.
 const UNQUOTED_BYTES_MIN: usize = 22;
-/// A text with more is a table of data. Words with a public label do not count.
-const FINDS_MAX: usize = 64;
 const LABEL_BYTES_MAX: usize = 48;
 const SIGNS: [char; 9] = ['!', '@', '#', '%', '^', '&', '*', '~', '|'];
 
@@ -41,9 +39,6 @@ pub(crate) fn find(text: &str, keep: &mut dyn FnMut(&str)) {
                 public.insert(word);
             } else if !public.contains(word) {
                 finds.insert(word);
-            }
-            if finds.len() == FINDS_MAX {
-                break;
             }
         }
     }
@@ -107,9 +102,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn public_ids_do_not_use_up_the_finds() {
+    fn public_ids_are_not_found() {
         let secret = "Yd64gHs2Ju95fKa1Xe06wMo8";
-        let rows = (0..2 * FINDS_MAX).map(|number| {
+        let rows = (0..128).map(|number| {
             let id = format!("Zq81hTk0Wm52xLp9Rv73nB{number}");
             assert!(is_secret(&id, false), "{id}");
             format!("got {id}\nid: {id}\ngot {id}\n")
@@ -118,5 +113,18 @@ mod tests {
         let mut found = Vec::new();
         find(&text, &mut |word| found.push(word.to_owned()));
         assert_eq!(found, [secret]);
+    }
+
+    #[test]
+    fn every_secret_of_a_long_list_is_found() {
+        let secrets: BTreeSet<_> = (0..128)
+            .map(|number| format!("Zq81hTk0Wm52xLp9Rv73nB{number}"))
+            .collect();
+        let text = Vec::from_iter(secrets.iter().map(String::as_str)).join("\n");
+        let mut found = BTreeSet::new();
+        find(&text, &mut |word| {
+            found.insert(word.to_owned());
+        });
+        assert_eq!(found, secrets);
     }
 }

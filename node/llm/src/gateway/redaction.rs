@@ -4,6 +4,7 @@
 
 mod client_stream;
 mod request_text;
+mod seen_by_user;
 #[cfg(test)]
 mod tests;
 
@@ -22,8 +23,8 @@ use aiex_session::ContentBlock;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use request_text::RequestText;
+use seen_by_user::SeenByUser;
 use std::borrow::Cow;
-use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 
 /// Fields whose values a provider made or checks byte for byte.
@@ -45,9 +46,6 @@ const TOOL_DATA: [&str; 5] = [
     "function_response",
 ];
 
-/// People whose secrets are remembered.
-const PEOPLE_MAX: usize = 1_024;
-
 /// Gives another text for one, or `None` to leave it.
 type TextRewrite<'a> = &'a mut dyn FnMut(RequestText<'_>) -> Option<String>;
 
@@ -61,8 +59,7 @@ pub(super) trait Redactable: CallKind + Clone {
 /// What a gateway knows of secrets.
 pub(super) struct Redactor {
     pub(super) scanner: Mutex<Arc<SecretScanner>>,
-    /// By user.
-    seen_secrets: Mutex<HashMap<String, SeenSecrets>>,
+    seen_secrets: Mutex<SeenByUser>,
     clean_texts: CleanTexts,
 }
 
@@ -112,7 +109,7 @@ impl Redactor {
         let scanned = scan.finish().map_err(not_redacted)?;
         let placeholders = scanned.placeholders;
         if let Some(found) = placeholders.as_ref().filter(|it| !it.counts().is_empty()) {
-            self.remember(user, found.seen());
+            lock(&self.seen_secrets).remember(user, found.seen());
             let mut may_change = scanned.may_change.into_iter();
             call.rewrite(&mut |text| match may_change.next() {
                 Some(false) => None,
@@ -124,18 +121,7 @@ impl Redactor {
     }
 
     fn seen_by(&self, user: &str) -> SeenSecrets {
-        lock(&self.seen_secrets)
-            .get(user)
-            .cloned()
-            .unwrap_or_default()
-    }
-
-    fn remember(&self, user: String, seen: SeenSecrets) {
-        let mut people = lock(&self.seen_secrets);
-        if people.len() >= PEOPLE_MAX {
-            people.clear();
-        }
-        people.insert(user, seen);
+        lock(&self.seen_secrets).recall(user).unwrap_or_default()
     }
 }
 
