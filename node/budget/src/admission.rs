@@ -245,6 +245,17 @@ impl Reservation for Admission {
         let Some((reserved, entry)) = self.held.take() else {
             return;
         };
+        // The client sees that the answer was cut, but not who set the limit.
+        if let Some(limit) = self.output_limit
+            && bill.usage.output >= limit
+        {
+            tracing::warn!(
+                user = entry.row.user,
+                model = entry.row.model,
+                output_tokens_max = limit,
+                "an answer reached the output limit that a money budget added to its request; set a limit in the request, or raise the budget"
+            );
+        }
         let mut figures = Figures::default();
         if bill.outcome.is_charged() {
             figures = self.quote.figures(bill, entry.expected.micro_usd);

@@ -117,6 +117,45 @@ impl Budgets {
         .await
     }
 
+    /// Makes `team` a user's first team, and takes the user out of the rest of `managed`. Other teams stay, unless the
+    /// cluster may have nodes that know one team only.
+    ///
+    /// # Errors
+    /// [`Error::Cluster`].
+    pub async fn set_managed_team(
+        &self,
+        user: &str,
+        team: Option<&str>,
+        managed: &[&str],
+    ) -> Result<(), Error> {
+        let is_managed = |entry: &TeamEntry| managed.contains(&entry.team.as_str());
+        let Some(team) = team else {
+            return self.remove_entries(user, is_managed).await;
+        };
+        if !self.is_upgraded() {
+            return self.set_team(user, Some(team)).await;
+        }
+        let cluster = &self.inner.cluster;
+        let known = Memberships::current(cluster).await?;
+        // Before the first team is overwritten, so that its budgets and rules bind without a gap.
+        for entry in known.entries(user) {
+            if entry.namespace == FIRST && !is_managed(entry) {
+                self.put_further(user, &entry.team).await?;
+            }
+        }
+        cluster
+            .registry_put(FIRST, user.as_bytes(), None, team.as_bytes(), &request_id())
+            .await?;
+        self.remove_entries(user, |entry| {
+            if entry.namespace == FIRST {
+                entry.user != user
+            } else {
+                is_managed(entry)
+            }
+        })
+        .await
+    }
+
     /// Adds a user to a team. While the cluster may have nodes that know one team only, the user leaves the other.
     ///
     /// # Errors
@@ -146,17 +185,7 @@ impl Budgets {
                 Err(error) => return Err(error.into()),
             }
         }
-        let key = format!("{user}\0{team}");
-        cluster
-            .registry_put(
-                FURTHER,
-                key.as_bytes(),
-                None,
-                team.as_bytes(),
-                &request_id(),
-            )
-            .await?;
-        Ok(())
+        self.put_further(user, team).await
     }
 
     /// Takes a user out of one team.
@@ -183,6 +212,21 @@ impl Budgets {
         }
         let team = |(name, members)| Team { name, members };
         Ok(teams.into_iter().map(team).collect())
+    }
+
+    async fn put_further(&self, user: &str, team: &str) -> Result<(), Error> {
+        let key = format!("{user}\0{team}");
+        self.inner
+            .cluster
+            .registry_put(
+                FURTHER,
+                key.as_bytes(),
+                None,
+                team.as_bytes(),
+                &request_id(),
+            )
+            .await?;
+        Ok(())
     }
 
     async fn remove_entries(

@@ -113,9 +113,10 @@ impl Config {
             .map_or(Ok(()), |(_, flaw)| Err((*flaw).to_owned()))
     }
 
-    /// True when teams come from the provider.
-    pub fn sets_teams(&self) -> bool {
-        self.group.iter().any(|group| group.team.is_some())
+    /// Returns the teams whose members come from the provider.
+    pub fn managed_teams(&self) -> Vec<&str> {
+        let teams = self.group.iter().filter_map(|group| group.team.as_deref());
+        teams.collect()
     }
 
     /// True when people can sign on, and not only workloads.

@@ -292,7 +292,14 @@ impl SignOnService {
             services,
             token,
         ) = (identity, &self.services, minted.record);
-        if provider.config.sets_teams() && services.security.policy.team_of(&user) != team {
+        let managed = provider.config.managed_teams();
+        let mut known = services.security.policy.teams_of(&user);
+        let is_outdated = if team.is_some() {
+            known.next() != team
+        } else {
+            known.any(|name| managed.contains(&name.as_str()))
+        };
+        if is_outdated {
             let mut record = AuditRecord {
                 user: user.clone(),
                 resource: user.clone(),
@@ -302,7 +309,9 @@ impl SignOnService {
             audit::with_change(
                 &services.journal,
                 move || Some(record.clone()),
-                services.budgets.set_team(&user, team.as_deref()),
+                services
+                    .budgets
+                    .set_managed_team(&user, team.as_deref(), &managed),
             )
             .await??;
         }

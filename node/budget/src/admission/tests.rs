@@ -165,6 +165,32 @@ async fn an_attempt_is_paid_from_every_budget_that_binds_it() {
     coordinator.shutdown().await.unwrap();
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sign_on_changes_only_the_teams_that_it_manages() {
+    let dir = tempfile::tempdir().unwrap();
+    let started = Coordinator::start(Config::new(dir.path()), Arc::new(Nothing)).await;
+    let (cluster, coordinator) = started.unwrap();
+    let clock = Arc::new(|| 20_000 * DAY_MS);
+    let budgets = Budgets::open(cluster.clone(), clock, &dir.path().join("calls")).unwrap();
+    until(async || budgets.is_upgraded()).await;
+    budgets.join_team("ana", "contractors").await.unwrap();
+    for (team, expected) in [
+        (None, "contractors"),
+        (Some("shop"), "shop contractors"),
+        (Some("web"), "web contractors"),
+        (None, "contractors"),
+    ] {
+        let set = budgets.set_managed_team("ana", team, &["shop", "web"]);
+        set.await.unwrap();
+        until(async || {
+            let known = crate::Memberships::local(&cluster).await.unwrap();
+            known.teams_of("ana").eq(expected.split(' '))
+        })
+        .await;
+    }
+    coordinator.shutdown().await.unwrap();
+}
+
 #[test]
 fn a_budget_that_was_stored_with_capitals_binds_every_spelling() {
     let mut intent = intent();
