@@ -20,6 +20,13 @@ fn an_export_is_verified_without_the_cluster_also_by_another_reader() -> Result<
     let mut curl = company.curl(0, company.cluster.token(), "/v1/models?[1-1200]");
     run_to_end(curl.arg("--no-globoff"))?.expect(0)?;
     company.cluster.nodes[0].kill()?;
+    let elsewhere = auditor
+        .clone()
+        .with_endpoint(Some(&company.cluster.nodes[1].address));
+    wait_until("the missing key is named", WITHIN, || {
+        let shown = elsewhere.run(["show", "audit", "--keys"])?;
+        Ok(shown.stderr.contains("its cosigning key is missing"))
+    })?;
     company.cluster.nodes[0].restart()?;
     let made = &company.records("--action token.create")?[1];
     let id = text(&made["id"])?;
@@ -143,7 +150,9 @@ fn erasure_takes_the_content_and_leaves_the_proof() -> Result<()> {
         "legal hold \"case-1\"",
     );
     admin.ends(0, "remove hold case-1")?;
-    admin.ends(0, &format!("{erase} --yes"))?;
+    // she may read her session, but not list other people's forks
+    let owner = company.person("ana", "developer --role admin")?;
+    assert_has(&owner.ends(0, &format!("{erase} --yes"))?, "may have forks");
     for verb in [
         "show session",
         "create note again --session",

@@ -65,14 +65,41 @@ pub(super) fn run(invocation: &Invocation, args: &EraseSessions) -> Result<Exit,
         }
         Ok(())
     })?;
-    if erased < count || owned.partial {
+    if let Some(hint) = hint_for_rest(count, erased, owned.partial) {
         return Err(Error::refused(
             ErrorCode::Conflict,
             format!("some sessions of {user} remain; erased: {erased}"),
-            "run this again when no legal hold protects them; see: aiex show audit",
+            hint,
         ));
     }
     let document = json!({"user": args.user, "erased": owned.session_ids});
     invocation.output.either(&document, |_| format!("all sessions of {user} ({count}) are erased; other people's sessions and forks, exports, workers' seeds and earlier backups are not"))?;
     Ok(Exit::Done)
+}
+
+/// Why sessions remain and what to do; `None` when none does.
+fn hint_for_rest(listed: usize, erased: usize, has_more: bool) -> Option<String> {
+    let capped = format!("one run erases at most {listed} sessions; run this again");
+    let held = "when no legal hold protects them; see: aiex show audit";
+    match (has_more, erased < listed) {
+        (false, false) => None,
+        (false, true) => Some(format!("run this again {held}")),
+        (true, false) => Some(capped),
+        (true, true) => Some(format!("{capped}, and for the held ones {held}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_hint_names_the_true_cause() {
+        for (erased, has_more) in [(9, true), (8, true), (8, false)] {
+            let hint = hint_for_rest(9, erased, has_more).unwrap();
+            assert_eq!(hint.contains("at most 9"), has_more, "{hint}");
+            assert_eq!(hint.contains("legal hold"), erased < 9, "{hint}");
+        }
+        assert_eq!(hint_for_rest(9, 9, false), None);
+    }
 }

@@ -8,7 +8,7 @@ use crate::session_history;
 use aiex_client::Client;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{
-    EraseSessionRequest, FindSessionsRequest, Hold, SessionSummary, SetHoldRequest,
+    EraseSessionRequest, FindSessionsRequest, Hold, SessionSummary, SetHoldRequest, WhoAmIRequest,
 };
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +35,10 @@ pub(super) fn erase(
         .map(|forks| (forks.certain, forks.possible))
         .unzip();
     let mut kept = match forks.as_deref() {
-        None => "\nit may have forks: not all sessions could be listed".to_owned(),
+        None => {
+            "\nit may have forks: not all sessions could be listed; the role lead can list them"
+                .to_owned()
+        }
         Some([]) => String::new(),
         Some(forks) => format!(
             "\nthese forks and rewinds keep their copy of the earlier conversation:\n  {}",
@@ -72,8 +75,13 @@ pub(super) fn erase(
     Ok(Exit::Done)
 }
 
-/// Searches the session's project; `None` when a node cuts its list.
+/// Searches the session's project; `None` when the list would lack sessions.
 async fn forks_of(client: &Client, id: &str) -> Result<Option<RemainingForks>, Error> {
+    // a list does not say that it leaves out other people's sessions
+    let actions = client.who_am_i(WhoAmIRequest {}).await?.actions;
+    if actions.get("session.list").map(String::as_str) != Some("any") {
+        return Ok(None);
+    }
     let erased = session_history::summary(client, id).await?;
     let mut wanted = FindSessionsRequest {
         projects: vec![erased.project.clone()],

@@ -12,6 +12,11 @@ use serde_json::json;
 pub(super) fn run(invocation: &Invocation, only_keys: bool) -> Result<Exit, Error> {
     let shown =
         invocation.call(async |client| Ok(client.show_audit(ShowAuditRequest {}).await?))?;
+    for node in &shown.absent_nodes {
+        invocation.output.warn(&printable(&format!(
+            "node {node} did not answer, so its cosigning key is missing; run this again when it is up"
+        )));
+    }
     let records: u64 = shown
         .checkpoints
         .iter()
@@ -22,7 +27,7 @@ pub(super) fn run(invocation: &Invocation, only_keys: bool) -> Result<Exit, Erro
         .iter()
         .map(|hold| json!({"name": hold.name, "session_id": hold.session_id}))
         .collect();
-    let document = json!({"records": records, "checkpoints": shown.checkpoints, "keys": shown.verifier_keys, "replaced_keys": shown.replaced_keys, "holds": holds});
+    let document = json!({"records": records, "checkpoints": shown.checkpoints, "keys": shown.verifier_keys, "replaced_keys": shown.replaced_keys, "absent_nodes": shown.absent_nodes, "holds": holds});
     invocation.output.either(&document, |theme| {
         if only_keys {
             return printable(&super::export_audit::key_file(&shown)).into_owned();

@@ -22,6 +22,8 @@ pub struct SignedNotes {
     pub notes: Vec<String>,
     pub keys: Vec<String>,
     pub replaced_keys: Vec<String>,
+    /// The nodes that were asked and did not answer.
+    pub absent_nodes: Vec<String>,
 }
 
 pub async fn heads(
@@ -60,10 +62,17 @@ pub async fn sign(services: &NodeParts, heads: &[TreeHead]) -> Result<SignedNote
                 .into_inner(),
         )
     };
+    let nodes = services.peers.others();
     let (own, others) = tokio::join!(
         cosign(services, request),
-        join_all(services.peers.others().into_iter().map(ask))
+        join_all(nodes.clone().into_iter().map(ask))
     );
+    let absent_nodes = nodes
+        .iter()
+        .zip(&others)
+        .filter(|(_, reply)| reply.is_none())
+        .map(|(node, _)| node.to_string())
+        .collect();
     let notes = request
         .heads
         .iter()
@@ -73,6 +82,7 @@ pub async fn sign(services: &NodeParts, heads: &[TreeHead]) -> Result<SignedNote
         notes,
         keys: vec![signer.verifier_key()],
         replaced_keys: keys.replaced_signers().to_vec(),
+        absent_nodes,
     };
     for reply in [own].into_iter().chain(others.into_iter().flatten()) {
         signed

@@ -80,6 +80,7 @@ impl Audit for AuditService {
             checkpoints: signed.notes,
             verifier_keys: signed.keys,
             replaced_keys: signed.replaced_keys,
+            absent_nodes: signed.absent_nodes,
             holds,
             permissions: permissions(),
         }))
