@@ -178,6 +178,9 @@ impl App {
             () = signals.asked() => return shutdown::run(self, signals).await,
             reason = coordinator.broken() => {
                 tokio::time::sleep(LAST_WORDS).await;
+                if matches!(reason, aiex_coordinator::Error::Removed { .. }) {
+                    return Err(reason.into());
+                }
                 return Err(reason).context("fatal error; exiting so that other nodes take over");
             }
             died = &mut self.client_port => ("the client port", died),

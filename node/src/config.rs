@@ -350,18 +350,32 @@ impl Config {
     }
 
     /// The configuration in force as TOML. Secrets are references, so nothing secret is in it;
-    /// a literal in a key's place is hidden.
+    /// a literal in a key's place is hidden, and so is one in a header, whose name does not tell whether it is secret.
     pub(crate) fn to_redacted_toml(&self) -> Result<String, toml::ser::Error> {
         let mut shown = self.clone();
         for (_, key) in shown.secrets() {
-            if !["env:", "file:", "cluster:"]
-                .iter()
-                .any(|kind| key.starts_with(kind))
-            {
-                "(hidden)".clone_into(key);
-            }
+            hide_literal(key);
+        }
+        for provider in &mut shown.llm.provider {
+            provider.headers.values_mut().for_each(hide_literal);
+            hide_user_and_password(&mut provider.base_url);
         }
         toml::to_string_pretty(&shown)
+    }
+}
+
+fn hide_literal(value: &mut String) {
+    if value.parse::<SecretRef>().is_err() {
+        *value = String::from("(hidden)");
+    }
+}
+
+fn hide_user_and_password(url: &mut String) {
+    if let Some((scheme, rest)) = url.split_once("://")
+        && let Some(authority) = rest.split('/').next()
+        && let Some(at) = authority.rfind('@')
+    {
+        *url = format!("{scheme}://(hidden){}", &rest[at..]);
     }
 }
 

@@ -72,6 +72,9 @@ fn main() -> ExitCode {
         return refuse(&error);
     }
     if args.check_config {
+        for ignored in config.left_out(&args) {
+            report(&format!("warning: {ignored}"), "");
+        }
         say("configuration is valid");
         return ExitCode::SUCCESS;
     }

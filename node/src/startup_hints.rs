@@ -55,8 +55,11 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
         Some(E::ClusterExists { .. }) => {
             return "check --data-dir. After a lost disk, add --join with a member's peer address, or --restore a backup. For a new cluster, stop the old nodes and move the token file away";
         }
-        Some(E::Cloned { .. } | E::Removed { .. }) => {
+        Some(E::Cloned { .. }) => {
             return "give this node an empty data directory and --join; it then gets its own id";
+        }
+        Some(E::Removed { .. }) => {
+            return "its data directory still holds encrypted data and the master key; delete it. With an empty data directory and --join, the node joins under a new id";
         }
         Some(E::DataDirectory(aiex_coordinator::StorageError::Format { .. })) => {
             return "start the release that wrote it (docs/upgrading.md), or name another directory with --data-dir";
@@ -80,5 +83,17 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
             "check the owner and the mode of the data directory, and ports below 1024"
         }
         _ => "see the lines above and docs/configuration.md",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_removed_node_says_what_is_left_on_its_disk() {
+        let node = aiex_coordinator::NodeId(3);
+        let error = anyhow::Error::new(aiex_coordinator::Error::Removed { node }).context("fatal");
+        assert!(of(&error).contains("master key; delete it"));
     }
 }

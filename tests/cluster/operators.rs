@@ -33,7 +33,9 @@ fn a_node_is_drained_and_another_leaves_for_good() -> Result<()> {
 
     let leave = ["decommission", "node", "n3", "--wait"];
     // behind a load balancer, the node that answers may be the one that leaves
-    world.run(2, &leave)?.expect(0)?;
+    let left = world.run(2, &leave)?;
+    left.expect(0)?;
+    ensure!(left.stderr.contains("master key"), "{}", left.stderr);
     world.wait_for("n3 is gone", &["show", "node", "n3"], |node| {
         node["state"] == "gone" && node["shards_total"] == 0
     })?;

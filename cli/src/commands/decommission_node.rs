@@ -41,11 +41,16 @@ pub(super) fn run(invocation: &Invocation, args: DecommissionNode) -> Result<Exi
     let state = if wait { "gone" } else { "leaving" };
     let document = json!({"node_id": id, "state": state});
     invocation.output.either(&document, |_| match wait {
-        true => format!("{id} has left the cluster; its process can be stopped"),
+        true => format!("{id} has left the cluster; its process ends by itself"),
         false => format!(
-            "{id} is leaving the cluster; stop it once 'aiex show node {id}' shows the state 'gone'"
+            "{id} is leaving the cluster; keep it running until 'aiex show node {id}' shows the state 'gone'"
         ),
     })?;
+    if wait {
+        invocation.output.note(&format!(
+            "the data directory of {id} still holds encrypted data and the master key; delete it once the process has ended"
+        ));
+    }
     Ok(Exit::Done)
 }
 

@@ -251,6 +251,13 @@ fn read_event(bytes: &[u8], line: usize, expected: Seq) -> Result<Recorded, Impo
     )
     .map_err(|error| match error {
         Error::NewerSchema { .. } => newer(line, error.to_string()),
+        // The line matches its check, and a release may add a variant without raising the schema version.
+        Error::Malformed { .. } => ImportError {
+            line,
+            message: error.to_string(),
+            hint: "a newer version of aiex may have written this event; upgrade aiex and its nodes"
+                .to_owned(),
+        },
         _ => damaged(line, error.to_string()),
     })?;
     let opens = matches!(event, Event::SessionCreated { .. });

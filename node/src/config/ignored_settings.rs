@@ -1,4 +1,4 @@
-//! Settings that have no effect beside others: told at the start, so that nobody waits for them.
+//! Settings that have no effect beside others: told at the start and by `--check-config`, so that nobody waits for them.
 
 use super::{ClusterConfig, Config};
 use crate::args::Args;
@@ -20,6 +20,15 @@ impl Config {
         {
             let why = "--restore creates a new cluster instead of joining one";
             told.push(format!("cluster.join has no effect: {why}"));
+        }
+        for limits in &self.agent.route {
+            let model = &limits.model;
+            let is_routed = self.llm.route.iter().any(|route| route.model == *model);
+            if !is_routed && model != aiex_llm::OFFLINE {
+                told.push(format!(
+                    "[[agent.route]] with model = {model:?} has no effect: no [[llm.route]] has that model"
+                ));
+            }
         }
         told
     }
@@ -71,5 +80,25 @@ mod tests {
         let restoring = ["aiex-node", "--restore", "b", "--restore-key", "k"];
         let told = config.left_out(&Args::parse_from(restoring)).join("\n");
         assert!(told.contains("cluster.join"), "{told}");
+    }
+
+    #[test]
+    fn limits_of_an_unknown_route_are_named() {
+        let mut config = Config::default();
+        config.llm.route.push(aiex_llm::RouteConfig {
+            model: "small".to_owned(),
+            ..aiex_llm::RouteConfig::default()
+        });
+        for model in ["small", "smal", aiex_llm::OFFLINE] {
+            config.agent.route.push(aiex_agent::RouteLimits {
+                model: model.to_owned(),
+                context_window: Some(8_192),
+                output_tokens_max: None,
+                temperature: None,
+                tools: aiex_agent::Tools::All,
+            });
+        }
+        let told = config.left_out(&Args::parse_from(["aiex-node"]));
+        assert!(told.len() == 1 && told[0].contains("\"smal\""), "{told:?}");
     }
 }

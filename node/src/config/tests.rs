@@ -65,12 +65,19 @@ fn a_missing_file_is_one_clear_message() {
 #[test]
 fn a_literal_key_is_hidden_in_the_dump() {
     let mut config = Config::default();
-    let mut provider =
-        aiex_llm::ProviderConfig::new("p", aiex_llm::Dialect::Openai, "http://127.0.0.1:1/v1");
+    let url = "http://ana:sk-secret@127.0.0.1:1/v1";
+    let mut provider = aiex_llm::ProviderConfig::new("p", aiex_llm::Dialect::Openai, url);
     provider.key = Some("sk-secret".to_owned());
+    for (name, value) in [
+        ("authorization", "Bearer sk-secret"),
+        ("x-plan", "env:PLAN"),
+    ] {
+        provider.headers.insert(name.to_owned(), value.to_owned());
+    }
     config.llm.provider.push(provider);
     let text = config.to_redacted_toml().unwrap();
     assert!(!text.contains("sk-secret") && text.contains("(hidden)"));
+    assert!(text.contains("env:PLAN"), "{text}");
 }
 
 #[test]

@@ -136,6 +136,7 @@ fn only_an_export_of_a_newer_version_asks_for_an_upgrade() {
     for (document, advice) in [
         (with_event(99, "session_created"), "upgrade"),
         (with_event(1, "session_painted"), "upgrade"),
+        (with_event(1, "background"), "upgrade"),
         (
             text.replacen("\"version\":1", "\"version\":2", 1),
             "upgrade",
