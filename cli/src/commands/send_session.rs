@@ -21,7 +21,7 @@ use aiex_contract::background::{
 };
 use aiex_proto::v1::{ArchiveSessionRequest, CreateSessionRequest, ForkSessionRequest};
 use aiex_worker::{WorkerLink, dependencies};
-use checkout::LeftBehind;
+use checkout::{HiddenFiles, LeftBehind};
 use serde_json::json;
 use std::time::Duration;
 
@@ -161,7 +161,7 @@ async fn send(
         output.progress("reading the files");
         let created = own_work::created_by_session(link).await?;
         let mut store = Checkpoints::open(&config, now_unix_ms())?;
-        let (tree, left) = checkout::read(&mut store, workplace, &held.restrictions, &ignored)?;
+        let (tree, mut left) = checkout::read(&mut store, workplace, &held.restrictions, &ignored)?;
         let includes = |path: &std::path::Path| {
             (options.include_untracked || created.contains(path)) && !ignored.contains(path)
         };
@@ -179,7 +179,7 @@ async fn send(
         }
         request.checkout = Some(own.checkout.clone());
         request.terms.uncommitted = origin::uncommitted(&own, request.remote.as_ref());
-        send_seeds(output, workplace, link, &mut request, &held.restrictions).await?;
+        left.extend(send_seeds(output, workplace, link, &mut request, &held.restrictions).await?);
         output.progress("sending the files");
         link.upload(&store, None, tree).await?;
         drop(store);
@@ -235,18 +235,22 @@ async fn hold(
     }
 }
 
+/// Gives what stays of `deps`.
 async fn send_seeds(
     output: &Output,
     workplace: &Workplace,
     link: &WorkerLink,
     request: &mut WorkerRequest,
     rules: &aiex_contract::Restrictions,
-) -> Result<(), Error> {
+) -> Result<Vec<LeftBehind>, Error> {
     let (root, terms) = (&workplace.project.root, &request.terms);
     output.progress("sending the dependencies");
-    request.dependencies = dependencies::send(link, root, rules).await?;
+    let hidden = HiddenFiles::of(workplace, rules)?;
+    let (signatures, kept) =
+        dependencies::send(link, root, |path| hidden.why_unreadable(path).is_some()).await?;
+    request.dependencies = signatures;
     // a map names the functions of all files
-    if rules.unreadable.is_empty() && workplace.settings.exclude.is_empty() {
+    if hidden.is_empty() {
         aiex_worker::test_maps::send(link, &workplace.state.tools_dir()).await?;
     }
     output.progress("sending the Git history");
@@ -261,7 +265,8 @@ async fn send_seeds(
     {
         output.warn(&printable(&format!("Git's history was not sent: {error}")));
     }
-    Ok(())
+    let left = kept.iter().filter_map(|path| hidden.left_behind(path));
+    Ok(left.collect())
 }
 
 fn tell_terms(output: &Output, request: &WorkerRequest) {

@@ -3,24 +3,24 @@
 use crate::archive;
 use crate::link::WorkerLink;
 use crate::seeds::seed_name;
-use aiex_contract::Restrictions;
 use aiex_executor::Error;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Built for the sender's machine.
 const NATIVE: [&str; 4] = ["o", "so", "dylib", "dll"];
 
 pub(crate) type Signatures = BTreeMap<String, String>;
 
-/// Uploads them unless the cluster has them as they are. Gives a signature for each.
+/// Uploads them unless the cluster has them as they are. Gives a signature for each, and what `is_hidden` kept back.
 pub async fn send(
     link: &WorkerLink,
     root: &Path,
-    restrictions: &Restrictions,
-) -> Result<Signatures, Error> {
+    is_hidden: impl Fn(&Path) -> bool,
+) -> Result<(Signatures, Vec<PathBuf>), Error> {
+    let mut hidden = Vec::new();
     let (top, mut signatures, mut all) = (root.join("deps"), Signatures::new(), Vec::new());
     let names = top
         .read_dir()
@@ -29,18 +29,7 @@ pub async fn send(
         .flatten()
         .filter_map(|it| it.file_name().into_string().ok());
     for name in names.filter(|name| top.join(name).is_dir()) {
-        let mut paths = archive::list(&top, Path::new(&name));
-        paths.retain(|path| {
-            let is_built = path.iter().any(|it| it == "_build")
-                || path
-                    .extension()
-                    .is_some_and(|it| NATIVE.iter().any(|native| it == *native));
-            !is_built
-                && !restrictions
-                    .unreadable
-                    .iter()
-                    .any(|rule| rule.covers(&format!("deps/{}", path.display())))
-        });
+        let mut paths = paths_to_send(&top, &name, &is_hidden, &mut hidden);
         let mut hasher = blake3::Hasher::new();
         // not by times: Phoenix, for one, writes some of its files again at every compile
         for path in paths.iter().filter(|it| !it.ends_with(".git/index")) {
@@ -53,11 +42,39 @@ pub async fn send(
     if !all.is_empty() && !link.get_seed(&name_of(&signatures), None).await? {
         link.put_seed(&[name_of(&signatures)], &top, &all).await?;
     }
-    Ok(signatures)
+    Ok((signatures, hidden))
 }
 
 pub(crate) fn name_of(signatures: &Signatures) -> String {
     seed_name(&json!(["deps", signatures]))
+}
+
+/// Relative to `top`, while `is_hidden` and `hidden` are relative to the project. A hidden directory is noted once.
+fn paths_to_send(
+    top: &Path,
+    name: &str,
+    is_hidden: &impl Fn(&Path) -> bool,
+    hidden: &mut Vec<PathBuf>,
+) -> Vec<PathBuf> {
+    let mut paths = archive::list(top, Path::new(name));
+    paths.retain(|path| {
+        let is_built = path.iter().any(|it| it == "_build")
+            || path
+                .extension()
+                .is_some_and(|it| NATIVE.iter().any(|native| it == *native));
+        if is_built {
+            return false;
+        }
+        let place = Path::new("deps").join(path);
+        if !is_hidden(&place) {
+            return true;
+        }
+        if !hidden.last().is_some_and(|above| place.starts_with(above)) {
+            hidden.push(place);
+        }
+        false
+    });
+    paths
 }
 
 fn add_to(hasher: &mut blake3::Hasher, top: &Path, path: &Path) -> std::io::Result<()> {
@@ -73,7 +90,7 @@ fn add_to(hasher: &mut blake3::Hasher, top: &Path, path: &Path) -> std::io::Resu
 }
 
 /// The hashes of the dependencies' Elixir and Erlang sources, by their line in `mix.lock` and their path.
-pub(crate) type SourceHashes = BTreeMap<(String, std::path::PathBuf), blake3::Hash>;
+pub(crate) type SourceHashes = BTreeMap<(String, PathBuf), blake3::Hash>;
 
 pub(crate) fn source_hashes(root: &Path) -> SourceHashes {
     let lock = std::fs::read_to_string(root.join("mix.lock")).unwrap_or_default();
@@ -105,4 +122,23 @@ pub(crate) fn source_hashes(root: &Path) -> SourceHashes {
             ))
         })
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hidden_files_of_a_dependency_stay_and_are_named() {
+        let top = tempfile::tempdir().expect("a directory");
+        std::fs::create_dir_all(top.path().join("pay/keys")).expect("directories");
+        for file in ["pay/keys/live", "pay/mix.exs", "pay/nif.so"] {
+            std::fs::write(top.path().join(file), "").expect("a file");
+        }
+        let is_hidden = |path: &Path| path.starts_with("deps/pay/keys");
+        let mut hidden = Vec::new();
+        let sent = paths_to_send(top.path(), "pay", &is_hidden, &mut hidden);
+        assert_eq!(sent, ["pay", "pay/mix.exs"].map(PathBuf::from));
+        assert_eq!(hidden, [PathBuf::from("deps/pay/keys")]);
+    }
 }

@@ -85,6 +85,7 @@ impl WorkerRun {
             request.remote.as_ref().map(|it| &it.commit),
             Some(&request.terms.head),
         ];
+        let mut is_missing = false;
         for commit in commits.into_iter().flatten().filter(|it| !it.is_empty()) {
             if self
                 .link
@@ -99,8 +100,14 @@ impl WorkerRun {
                         .doing(&format!("the worker has no Git history: {error}"))
                         .await?;
                 }
-                break;
+                return Ok(());
             }
+            is_missing = true;
+        }
+        if is_missing {
+            self.link
+                .doing("the worker has no Git history: it was evicted from the seed cache, or was not sent")
+                .await?;
         }
         Ok(())
     }

@@ -59,6 +59,31 @@ fn told(status: &BackgroundStatus, story: &TurnStory) -> String {
     )
 }
 
+/// The first turn and the newest ones that fit, and what is left out. `dropped` turns are missing already.
+fn within_limit(turns: &[String], dropped: usize) -> String {
+    let Some((first, mut later)) = turns.split_first() else {
+        return String::new();
+    };
+    let mut left_out = dropped;
+    while later.len() > 1 && first.len() + later.concat().len() > SUMMARY_BYTES_MAX {
+        later = &later[1..];
+        left_out += 1;
+    }
+    let gap = match left_out {
+        0 => String::new(),
+        1 => "*1 turn is left out here for length.*\n\n".to_owned(),
+        _ => format!("*{left_out} turns are left out here for length.*\n\n"),
+    };
+    let whole = format!("{first}{gap}{}", later.concat());
+    let end = whole.floor_char_boundary(SUMMARY_BYTES_MAX + gap.len());
+    let lines = whole[..end].rsplit_once('\n').unwrap_or_default().0;
+    if end < whole.len() {
+        format!("{lines}\n\n*The rest is left out for length.*")
+    } else {
+        lines.to_owned()
+    }
+}
+
 fn signature(session: &str, forge: &ForgeAccess) -> String {
     match &forge.console_url {
         Some(url) => format!(
@@ -141,13 +166,16 @@ pub(crate) fn of(
     pushed: &Publication,
     target: &str,
 ) -> PullRequest {
-    let told = String::from_iter(with_changes(status).map(|it| told(status, it)));
-    let mut summary = told[..told.floor_char_boundary(SUMMARY_BYTES_MAX)]
-        .rsplit_once('\n')
-        .unwrap_or_default()
-        .0
-        .to_owned();
-    let closing = with_changes(status).flat_map(|it| forge_text::closing_lines(&it.request));
+    let told = Vec::from_iter(with_changes(status).map(|it| told(status, it)));
+    let dropped = status.work().and_then(|work| work.dropped_stories.as_ref());
+    let mut summary = within_limit(&told, dropped.map_or(0, |turns| turns.count));
+    let closing = with_changes(status)
+        .flat_map(|it| forge_text::closing_lines(&it.request))
+        .chain(
+            dropped
+                .into_iter()
+                .flat_map(|turns| turns.closing_lines.clone()),
+        );
     for line in std::collections::BTreeSet::from_iter(closing) {
         summary += &format!("\n\n{line}");
     }
@@ -180,5 +208,25 @@ pub(crate) fn of(
             None => status.work().map(|it| it.unverified.is_some()),
             Some(_) => (result != TaskResult::Unchanged).then_some(result != TaskResult::Passed),
         },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_text_keeps_the_newest_turn_and_says_what_is_left_out() {
+        let long = "line\n".repeat(SUMMARY_BYTES_MAX / 4);
+        let text = |turns: &[&str], dropped| {
+            let turns = Vec::from_iter(turns.iter().map(|turn| format!("{turn}\n\n")));
+            within_limit(&turns, dropped)
+        };
+        assert_eq!(text(&["first", "last"], 0), "first\n\nlast\n");
+        assert_eq!(
+            text(&["first", long.as_str(), "last"], 2),
+            "first\n\n*3 turns are left out here for length.*\n\nlast\n"
+        );
+        assert!(text(&[long.as_str()], 0).ends_with("line\n\n*The rest is left out for length.*"));
     }
 }

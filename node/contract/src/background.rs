@@ -21,7 +21,7 @@ pub use request::{
     WorkerJob, WorkerRequest,
 };
 pub use standing::TaskStanding;
-pub use state::{BackgroundState, SentWork};
+pub use state::{BackgroundState, DroppedStories, SentWork};
 
 /// The feature level from which sessions can be sent to workers.
 pub const WORKERS_LEVEL: u32 = 4;

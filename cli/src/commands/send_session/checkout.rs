@@ -10,7 +10,7 @@ use crate::session_calls::request_id;
 use aiex_analysis::{MIX_FILE, read_mix_file};
 use aiex_checkpoints::{Checkpoints, ObjectId};
 use aiex_contract::background::{PublishTerms, StandingApproval, WorkerRequest};
-use aiex_contract::{ErrorCode, Restrictions};
+use aiex_contract::{ErrorCode, PathRule, Restrictions};
 use aiex_project_files::Directory;
 use aiex_tools::Grant;
 use serde::Serialize;
@@ -25,6 +25,56 @@ const FILE_BYTES_MAX: u64 = 16 << 20;
 pub(super) struct LeftBehind {
     path: String,
     reason: &'static str,
+}
+
+/// What the policy, a deny list or `exclude` keeps on this machine.
+pub(super) struct HiddenFiles<'r> {
+    by_policy: &'r [PathRule],
+    by_deny_list: &'r [PathRule],
+    excluded: ignore::overrides::Override,
+}
+
+impl<'r> HiddenFiles<'r> {
+    pub(super) fn of(workplace: &'r Workplace, rules: &'r Restrictions) -> Result<Self, Error> {
+        let root = &workplace.project.root;
+        Ok(Self {
+            by_policy: &rules.unreadable,
+            by_deny_list: &workplace.setup.deny_list.unreadable,
+            excluded: aiex_executor::source_hashes::overrides(root, &workplace.settings.exclude)?,
+        })
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.by_policy.is_empty() && self.by_deny_list.is_empty() && self.excluded.is_empty()
+    }
+
+    /// Only these hold in `deps`: `exclude` is about the sources, and may well name `deps` or `priv`.
+    pub(super) fn why_unreadable(&self, path: &Path) -> Option<&'static str> {
+        let covers = |rule: &PathRule| rule.covers(&path.to_string_lossy());
+        if self.by_policy.iter().any(covers) {
+            Some("the policy makes it unreadable")
+        } else if self.by_deny_list.iter().any(covers) {
+            Some("a deny list makes it unreadable")
+        } else {
+            None
+        }
+    }
+
+    fn reason(&self, path: &Path) -> Option<&'static str> {
+        let mut above = path.ancestors().filter(|it| it.file_name().is_some());
+        self.why_unreadable(path).or_else(|| {
+            above
+                .any(|it| self.excluded.matched(it, it != path).is_ignore())
+                .then_some("excluded by .aiex.toml")
+        })
+    }
+
+    pub(super) fn left_behind(&self, path: &Path) -> Option<LeftBehind> {
+        Some(LeftBehind {
+            path: path.display().to_string(),
+            reason: self.reason(path)?,
+        })
+    }
 }
 
 /// All of a request that is known without the cluster.
@@ -97,37 +147,18 @@ pub(super) fn read(
     ignored: &std::collections::BTreeSet<std::path::PathBuf>,
 ) -> Result<(ObjectId, Vec<LeftBehind>), Error> {
     let root = &workplace.project.root;
-    let (top, excluded) = (
-        Directory::top(root),
-        aiex_executor::source_hashes::overrides(root, &workplace.settings.exclude)?,
-    );
+    let top = Directory::top(root);
+    let hidden = HiddenFiles::of(workplace, rules)?;
     let why_not = |path: &Path| {
         let name = path
             .file_name()
             .unwrap_or_default()
             .to_string_lossy()
             .to_lowercase();
-        let mut above = path.ancestors().filter(|it| it.file_name().is_some());
-        if rules
-            .unreadable
-            .iter()
-            .any(|rule| rule.covers(&path.to_string_lossy()))
-        {
-            Some("the policy makes it unreadable")
-        } else if workplace
-            .setup
-            .deny_list
-            .unreadable
-            .iter()
-            .any(|rule| rule.covers(&path.to_string_lossy()))
-        {
-            Some("a deny list makes it unreadable")
-        } else if above.any(|it| excluded.matched(it, it != path).is_ignore()) {
-            Some("excluded by .aiex.toml")
-        } else {
+        hidden.reason(path).or_else(|| {
             (aiex_tools::may_hold_secrets(&name) && !top.tracks(path) && !ignored.contains(path))
                 .then_some("may hold secrets")
-        }
+        })
     };
     let tree = store.tree_to_send(ignored, &|path| why_not(path).is_some())?;
     let left = store

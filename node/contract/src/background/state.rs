@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 /// Of earlier executors, and of commits that may be on the branch.
 const REMEMBERED_MAX: usize = 64;
 const STORIES_MAX: usize = 10;
+const CLOSING_LINES_MAX: usize = 300;
 const REQUEST_BYTES_MAX: usize = 3_000;
 /// Of the last answer, and of earlier ones.
 const ANSWER_BYTES_MAX: [usize; 2] = [16_000, 3_000];
@@ -75,6 +76,17 @@ pub struct SentWork {
     pub report: Option<(Seq, TaskReport)>,
     /// The turns of the present pull request.
     pub stories: Vec<TurnStory>,
+    /// The turns after the first for which `stories` has no room.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dropped_stories: Option<DroppedStories>,
+}
+
+/// What a pull request's text still needs of turns that it no longer tells.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DroppedStories {
+    pub count: usize,
+    /// Their lines `Fixes #N`.
+    pub closing_lines: Vec<String>,
 }
 
 impl BackgroundState {
@@ -167,7 +179,12 @@ impl SentWork {
         }
         self.stories.retain(|it| it.has_changes);
         if self.stories.len() >= STORIES_MAX {
-            self.stories.remove(1);
+            let story = self.stories.remove(1);
+            let dropped = self.dropped_stories.get_or_insert_default();
+            dropped.count += 1;
+            let lines = &mut dropped.closing_lines;
+            lines.extend(crate::forge_text::closing_lines(&story.request));
+            lines.truncate(CLOSING_LINES_MAX);
         }
         if let Some(last) = self.stories.last_mut() {
             shorten(&mut last.answer, ANSWER_BYTES_MAX[1]);
@@ -195,6 +212,9 @@ impl SentWork {
         self.publication.take_if(|it| it.branch != branch.name);
         if followed.starts_anew {
             self.new_base = branch.anchor.as_ref().map(|it| it.tree.clone());
+            if self.stories.first().is_some_and(|story| story.is_published) {
+                self.dropped_stories = None;
+            }
             self.stories.retain(|it| !it.is_published);
             (self.report, self.moved_base) = (None, None);
         } else if followed.moved_base.is_some() {
@@ -378,5 +398,25 @@ fn shorten(text: &mut String, bytes_max: usize) {
                 ..text.ceil_char_boundary(text.len() - bytes_max / 3),
             " […] ",
         );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dropped_turn_is_counted_and_still_closes_its_issue() {
+        let mut work = SentWork::default();
+        for number in 1..=12 {
+            work.turn_started(&crate::Task::Ask {
+                text: format!("fix #{number}"),
+                options: crate::AskOptions::default(),
+            });
+            work.story().has_changes = true;
+        }
+        let dropped = work.dropped_stories.expect("dropped turns");
+        assert_eq!((work.stories.len(), dropped.count), (STORIES_MAX, 2));
+        assert_eq!(dropped.closing_lines, ["Fixes #2", "Fixes #3"]);
     }
 }
