@@ -8,7 +8,7 @@ defmodule Aiex.Sources do
 
   alias Aiex.{DenyLists, Error}
 
-  @kinds [".ex", ".exs", ".heex", ".eex"]
+  @kinds [".ex", ".exs", ".heex", ".eex", ".leex"]
   @rules ["AGENTS.md", "CLAUDE.md"]
   @skipped ["deps", "_build", "node_modules", "cover", ".elixir_ls", ".lexical", ".expert"]
   @file_bytes_max 4 * 1024 * 1024
@@ -66,10 +66,12 @@ defmodule Aiex.Sources do
 
   # `exclude` holds globs of files that must not leave the machine.
   defp check_settings(root) do
-    case File.read(Path.join(root, ".aiex.toml")) do
+    file = settings_file(root)
+
+    case File.read(file) do
       {:ok, text} ->
         if text =~ ~r/^\s*exclude\s*=/m do
-          message = ".aiex.toml sets `exclude`, which needs the program aiex; nothing was sent"
+          message = "#{file} sets `exclude`, which needs the program aiex; nothing was sent"
 
           {:error,
            %Error{
@@ -86,23 +88,56 @@ defmodule Aiex.Sources do
     end
   end
 
-  defp paths(root) do
-    if in_repository?(root), do: listed_by_git(root), else: {:ok, found(root)}
+  # As for the executable, the nearest one counts, but not that of the home directory above.
+  defp settings_file(root) do
+    [^root | above] = upward(root)
+
+    [root | Enum.take_while(above, &(&1 != System.user_home()))]
+    |> Enum.map(&Path.join(&1, ".aiex.toml"))
+    |> Enum.find(Path.join(root, ".aiex.toml"), &File.regular?/1)
   end
 
-  defp in_repository?(root) do
-    root
-    |> Path.split()
-    |> Enum.scan(&Path.join(&2, &1))
-    |> Enum.any?(&File.exists?(Path.join(&1, ".git")))
+  defp upward(path), do: path |> Path.split() |> Enum.scan(&Path.join(&2, &1)) |> Enum.reverse()
+
+  defp paths(root) do
+    if in_repository?(root), do: listed_by_git(root, []), else: not_ignored(root, found(root))
+  end
+
+  defp in_repository?(root), do: Enum.any?(upward(root), &File.exists?(Path.join(&1, ".git")))
+
+  # Git reads a `.gitignore` only for a repository, so it gets an empty one elsewhere.
+  defp not_ignored(root, paths) do
+    directories = Enum.uniq(["." | Enum.flat_map(paths, &upward(Path.dirname(&1)))])
+
+    if Enum.any?(directories, &File.exists?(Path.join([root, &1, ".gitignore"]))) do
+      name = "aiex-" <> Base.encode16(:crypto.strong_rand_bytes(12))
+      empty = Path.join(System.tmp_dir!(), name)
+
+      try do
+        with {:ok, _} <- git(root, ["init", "--quiet", "--bare", empty]),
+             {:ok, listed} <- listed_by_git(root, ["--git-dir", empty, "--work-tree", root]) do
+          {:ok, Enum.filter(paths, &MapSet.member?(listed, &1))}
+        end
+      after
+        File.rm_rf(empty)
+      end
+    else
+      {:ok, paths}
+    end
   end
 
   # Only Git knows what is ignored.
-  defp listed_by_git(root) do
-    arguments = ["ls-files", "--cached", "--others", "--exclude-standard", "-z"]
+  defp listed_by_git(root, options) do
+    arguments = options ++ ["ls-files", "--cached", "--others", "--exclude-standard", "-z"]
 
+    with {:ok, listed} <- git(root, arguments) do
+      {:ok, listed |> String.split(<<0>>, trim: true) |> Enum.filter(&source?/1) |> MapSet.new()}
+    end
+  end
+
+  defp git(root, arguments) do
     case System.cmd("git", arguments, cd: root, stderr_to_stdout: true) do
-      {listed, 0} -> {:ok, listed |> String.split(<<0>>, trim: true) |> Enum.filter(&source?/1)}
+      {printed, 0} -> {:ok, printed}
       {said, _} -> {:error, no_git(String.trim(said))}
     end
   rescue
@@ -113,12 +148,13 @@ defmodule Aiex.Sources do
     %Error{
       code: "internal",
       message: "could not list the project's files with git: #{reason}",
-      hint: "nothing was sent; check that `git ls-files` works in this directory"
+      hint:
+        "nothing was sent; check that Git is installed and, in a repository, that `git ls-files` works"
     }
   end
 
   defp found(root) do
-    for path <- Path.wildcard(Path.join(root, "**/*.{ex,exs,heex,eex,md}")),
+    for path <- Path.wildcard(Path.join(root, "**/*.{ex,exs,heex,eex,leex,md}")),
         path = Path.relative_to(path, root),
         source?(path),
         do: path

@@ -74,6 +74,31 @@ defmodule Aiex.SourcesTest do
   end
 
   @tag :tmp_dir
+  test "an .aiex.toml above the project counts, unless it has its own", %{
+    write: write,
+    tmp_dir: dir,
+    till: till
+  } do
+    File.rm!(Path.join(dir, "mix.exs"))
+    write.(".aiex.toml", "exclude = [\"parts/till/lib/**\"]\n")
+    assert {:error, %Error{code: "no_program"}} = Sources.read(till)
+    write.("parts/till/.aiex.toml", "")
+    assert {:ok, _} = Sources.read(till)
+  end
+
+  @tag :tmp_dir
+  test "outside of a repository, ignored files stay here too" do
+    # ExUnit's directory lies in this repository
+    dir = Path.join(System.tmp_dir!(), "aiex-sources-#{System.pid()}")
+    File.mkdir!(dir)
+    on_exit(fn -> File.rm_rf!(dir) end)
+    for name <- ["mix.exs", "page.leex", "secret.exs"], do: File.write!(Path.join(dir, name), "")
+    File.write!(Path.join(dir, ".gitignore"), "secret.exs\n")
+    assert {:ok, %{files: files}} = Sources.read(dir)
+    assert Map.keys(files) == ["mix.exs", "page.leex"]
+  end
+
+  @tag :tmp_dir
   test "what the project excludes is not guessed", %{write: write, till: till} do
     write.(".aiex.toml", "exclude = [\"parts/till/**\"]\n")
     assert {:error, %Error{message: message}} = Sources.read(till)
