@@ -88,14 +88,17 @@
   let lastId = "";
   let watchdog = 0;
   let isSignedOut = false;
+  let isFull = false;
 
   function setLive(/** @type {boolean} */ isLive) {
     const stale = byId("stale");
     const since = heardAt.toISOString().slice(0, 19).replace("T", " ");
     isSignedOut &&= !isLive;
+    isFull &&= !isLive;
+    const trouble = isFull ? "The node is at its limit of open pages or requests; close pages that you do not need" : "The node does not answer";
     const cause = isSignedOut
       ? "Your login has ended. Copy your text, then reload this page to sign in."
-      : `The node does not answer. This page shows data from ${since} UTC. Reconnecting…`;
+      : `${trouble}. This page shows data from ${since} UTC. Reconnecting…`;
     const text = isLive ? "" : cause;
     if (stale && stale.textContent !== text) stale.textContent = text;
     document.body.classList.toggle("is-live", isLive);
@@ -108,6 +111,7 @@
     if (!live || document.hidden) return;
     watchdog = setTimeout(() => {
       setLive(false);
+      isFull = false;
       /** @type {any} */ (live)._htmx?.sse?.abortController.abort();
       const fresh = /** @type {HTMLElement} */ (live.cloneNode());
       const url = new URL(fresh.getAttribute("hx-sse:connect") ?? "", location.href);
@@ -123,6 +127,7 @@
     document.addEventListener(name, (event) => handle(/** @type {CustomEvent} */ (event)));
   /** A reload would lose what was typed. */
   function failed(/** @type {number} */ status) {
+    isFull = status === 429;
     if (status !== 401) return setLive(false);
     if (![...document.querySelectorAll("textarea")].some((it) => it.value)) return location.reload();
     isSignedOut = true;

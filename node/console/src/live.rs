@@ -77,7 +77,8 @@ pub(crate) fn digest(html: &maud::Markup) -> String {
 
 pub(crate) fn stream(mut viewer: Viewer, url: PageUrl, seen: String) -> Response {
     if viewer.node.revisions.receiver_count() >= STREAMS_MAX {
-        return http::StatusCode::SERVICE_UNAVAILABLE.into_response();
+        // not 503, which the page cannot tell from a proxy whose node is down
+        return http::StatusCode::TOO_MANY_REQUESTS.into_response();
     }
     viewer.patience = PATIENCE;
     let stopping = viewer.node.stopping.clone().cancelled_owned();

@@ -35,14 +35,21 @@ impl TreeConflict {
 }
 
 impl ConflictReport {
-    /// One sentence that also says how much was compared.
+    /// One line that also says how much was compared.
     pub fn summary(&self) -> String {
         let counted =
             |count: usize, word| format!("{count} {word}{}", if count == 1 { "" } else { "s" });
         if !self.not_checked.is_empty() {
             return format!("Not checked: {}.", self.not_checked);
         }
-        if self.compared_trees == 0 {
+        let dropped = match self.dropped_trees {
+            0 => String::new(),
+            count => format!(
+                " Not compared: {}, whose changes the node dropped at its memory limit; each returns with its next turn.",
+                counted(count as usize, "other working tree")
+            ),
+        };
+        if self.compared_trees == 0 && self.dropped_trees == 0 {
             return "Nothing to compare: no other session of your team has reported changes to this project.".to_owned();
         }
         let more = if self.left_out > 0 {
@@ -51,7 +58,7 @@ impl ConflictReport {
             String::new()
         };
         format!(
-            "{} and {}; compared with {}.{more}",
+            "{} and {}; compared with {}.{more}{dropped}",
             counted(self.conflicts.len(), "conflict"),
             counted(self.overlaps.len(), "overlap"),
             counted(self.compared_trees as usize, "other working tree"),

@@ -11,6 +11,7 @@ const BRANCH_IDLE_MS_MAX: i64 = 14 * IDLE_MS_MAX;
 /// Trees and bytes of text, of one person and of all. Beyond them the oldest reports are dropped.
 const OF_USER_MAX: (usize, usize) = (256, 64 << 20);
 const OF_ALL_MAX: (usize, usize) = (8192, 256 << 20);
+const DROPPED_MAX: usize = 8192;
 
 /// One checkout of one person. The sessions in it share its files, so they cannot conflict.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -73,6 +74,8 @@ impl LiveTree {
 #[derive(Debug, Default)]
 pub struct FootprintBoard {
     trees: BTreeMap<TreeKey, BoardEntry>,
+    /// Evicted trees without their footprints, until they report again or would have ended.
+    dropped: BTreeMap<TreeKey, LiveTree>,
     revision: u64,
 }
 
@@ -98,6 +101,11 @@ impl FootprintBoard {
         self.trees.values().map(|it| &it.tree)
     }
 
+    /// The trees whose changes were dropped at a limit, so that a report can say that it lacks them.
+    pub fn dropped(&self) -> impl Iterator<Item = &LiveTree> {
+        self.dropped.values()
+    }
+
     /// Keeps a report, unless a later one is known. `is_copy`: another node took it.
     pub fn put(&mut self, tree: Arc<LiveTree>, is_copy: bool) {
         if self
@@ -108,6 +116,7 @@ impl FootprintBoard {
         }
         self.revision += 1;
         let (key, bytes) = (tree.key.clone(), tree.footprint.text_bytes());
+        self.dropped.remove(&key);
         self.trees.insert(
             key.clone(),
             BoardEntry {
@@ -134,6 +143,7 @@ impl FootprintBoard {
 
     /// Replaces footprints by empty ones, so that the other nodes hear of it.
     pub fn clear(&mut self, is_over: impl Fn(&LiveTree) -> bool, now_unix_ms: i64) {
+        self.dropped.retain(|_, tree| !is_over(tree));
         for it in Vec::from_iter(
             self.trees()
                 .filter(|it| !it.footprint.is_empty() && is_over(it))
@@ -152,6 +162,7 @@ impl FootprintBoard {
     }
 
     pub fn forget(&mut self, is_over: impl Fn(&LiveTree) -> bool) {
+        self.dropped.retain(|_, tree| !is_over(tree));
         self.revision += self.trees.extract_if(.., |_, it| is_over(&it.tree)).count() as u64;
     }
 
@@ -178,7 +189,26 @@ impl FootprintBoard {
             else {
                 return;
             };
-            self.trees.remove(&oldest.tree.key.clone());
+            let tree = Arc::clone(&oldest.tree);
+            self.trees.remove(&tree.key);
+            if !tree.footprint.is_empty() {
+                self.note_dropped(&tree);
+            }
+        }
+    }
+
+    fn note_dropped(&mut self, tree: &LiveTree) {
+        let bare = LiveTree {
+            digests: BTreeMap::new(),
+            footprint: Footprint::default(),
+            ..tree.clone()
+        };
+        self.dropped.insert(tree.key.clone(), bare);
+        if self.dropped.len() > DROPPED_MAX
+            && let Some(oldest) = self.dropped().min_by_key(|tree| tree.reported_unix_ms)
+        {
+            let key = oldest.key.clone();
+            self.dropped.remove(&key);
         }
     }
 }

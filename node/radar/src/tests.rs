@@ -259,6 +259,29 @@ fn the_board_keeps_the_latest_reports_within_its_limits() {
 }
 
 #[test]
+fn the_board_knows_what_it_dropped_until_that_returns_or_expires() {
+    let changed = footprint(&[price("a + b", "b + a")]);
+    let tree = |number: i64, reported_unix_ms| {
+        Arc::new(LiveTree {
+            key: TreeKey::new("shop", "ben", &number.to_string(), ""),
+            reported_unix_ms,
+            footprint: changed.clone(),
+            ..Default::default()
+        })
+    };
+    let dropped = |board: &FootprintBoard| {
+        Vec::from_iter(board.dropped().map(|tree| tree.key.executor_id.clone()))
+    };
+    let mut board = FootprintBoard::default();
+    (0..=256).for_each(|number| board.put(tree(number, number), false));
+    assert_eq!(dropped(&board), ["0"]);
+    board.put(tree(0, 300), false);
+    assert_eq!(dropped(&board), ["1"]);
+    board.expire(24 * 3_600_000 + 2);
+    assert_eq!(dropped(&board), NOTHING);
+}
+
+#[test]
 fn a_branch_that_was_made_from_another_parts_at_their_common_version() {
     let branch = |now| Footprint {
         versions: Arc::new(

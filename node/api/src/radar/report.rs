@@ -82,7 +82,40 @@ pub(crate) async fn of_tree(
         audit::shows_content();
         audit::about(&ours.key.project, json!({"conflicts_with": met}));
     }
-    computing(move || to_wire(&ours, &live, with_details)).await
+    let dropped_trees = count_dropped(&sessions.services, reader, &ours);
+    computing(move || ConflictReport {
+        dropped_trees,
+        ..to_wire(&ours, &live, with_details)
+    })
+    .await
+}
+
+/// The team's trees that would have been compared, had the board not dropped them.
+fn count_dropped(services: &Services, reader: &Permit<SessionRead>, ours: &LiveTree) -> u32 {
+    let users = Vec::from_iter(
+        services
+            .radar
+            .board
+            .borrow()
+            .dropped()
+            .filter(|tree| tree.can_meet(ours))
+            .map(|tree| tree.key.user.clone()),
+    );
+    let of_team = users.iter().filter(|user| {
+        is_in_team(services, reader, ours, user)
+            && closed_files(services, user, &ours.key.project).is_ok()
+    });
+    of_team.count() as u32
+}
+
+fn is_in_team(
+    services: &Services,
+    reader: &Permit<SessionRead>,
+    ours: &LiveTree,
+    other: &str,
+) -> bool {
+    let is_colleague = |user: &str| services.security.policy.are_colleagues(user, other);
+    is_colleague(&ours.key.user) && (reader.covers_all() || is_colleague(&reader.principal().user))
 }
 
 fn compare_with_team(
@@ -102,15 +135,7 @@ fn compare_with_team(
             .cloned(),
     );
     Vec::from_iter(others.into_iter().filter_map(|tree| {
-        let is_colleague = |user: &str| {
-            services
-                .security
-                .policy
-                .are_colleagues(user, &tree.key.user)
-        };
-        (is_colleague(&ours.key.user)
-            && (reader.covers_all() || is_colleague(&reader.principal().user)))
-        .then_some(())?;
+        is_in_team(services, reader, ours, &tree.key.user).then_some(())?;
         let theirs = closed_files(services, &tree.key.user, &tree.key.project).ok()?;
         let is_closed = |path: &str| closed.iter().chain(&theirs).any(|rule| rule.covers(path));
         let open = Some(tree.footprint.without(is_closed)).filter(|it| !it.is_empty())?;
