@@ -42,6 +42,7 @@ class Images(TestCase):
         assert os.geteuid() == 0, "building and running the images needs root"
         cls.programs = Path(os.environ["AIEX_PROGRAMS"]).resolve()
         context = cls.enterClassContext(TemporaryDirectory())
+        run(f"cp --parents node/console/assets/vendor/VERSIONS {context}")
         run(f"cp -r packaging {context}; install -s -D -t {context}/programs {cls.programs}/aiex{{,-node}}")
         # A store of its own, which leaves the machine's images alone and keeps Debian's packages for the next run.
         (store := Path(os.environ["AIEX_CACHE"], "images")).mkdir(exist_ok=True)
@@ -57,7 +58,9 @@ class Images(TestCase):
         [entrypoint] = json.loads(run(f"buildah inspect {container}"))["OCIv1"]["config"]["Entrypoint"]
         addresses = json.loads(self.start(f"{RUN} {container} -- {entrypoint} {LOOPBACK} --print-addresses"))
         wait_until("the node is ready", lambda: attempt(f"curl -f {addresses['operations']}/readyz").returncode == 0)
-        self.assertIn('"libc6"', run(f"cat $(buildah mount {container})/sbom.cdx.json"))
+        sbom = run(f"cat $(buildah mount {container})/sbom.cdx.json")
+        for name in ("libc6", "htmx.org", "uplot"):
+            self.assertIn(f'"{name}"', sbom)
 
     def test_the_sidecar_answers_a_query(self) -> None:
         said = run(f"buildah run --network none --cap-drop all --env PGDATA=/tmp/data {self.container('worker')} -- sh -e", """
