@@ -226,6 +226,23 @@ fn a_changed_migration_runs_again_and_the_last_verdict_is_confirmed() -> Result<
 }
 
 #[test]
+fn a_database_whose_name_has_the_checkouts_number_is_not_dropped() -> Result<()> {
+    let shop = Stocked::new(Vec::new())?;
+    shop.grant()?;
+    let verify = ["verify", "changes", "test/stock_test.exs"];
+    shop.check(&verify, 0, "tests ✓")?;
+    let own = "select right(datname, 4) from pg_database where datname like 'shop_test_aiex%'";
+    let name = format!("shop_test_{}", shop.postgres.query("postgres", own)?);
+    shop.postgres
+        .query("postgres", &format!("create database {name}"))?;
+    shop.postgres.query(&name, "create table seeds ()")?;
+    shop.replace("config/config.exs", "shop_test", &name)?;
+    shop.check(&verify, 0, "tests ✓")?;
+    ensure!(shop.postgres.query(&name, "select count(*) from seeds")? == "0");
+    Ok(())
+}
+
+#[test]
 fn a_variable_is_passed_by_name_and_a_prefix_replaces_the_sandbox() -> Result<()> {
     let shop = Stocked::new(Vec::new())?;
     shop.grant()?;

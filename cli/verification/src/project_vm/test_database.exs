@@ -56,7 +56,7 @@ defmodule Aiex.TestDatabase do
       # Tests wait seconds for each connection. Some projects have repos that their tests leave out.
       if answering == [] or
            (Enum.any?(silent, &managed?/1) and not Enum.any?(answering, on_server?)),
-         do: Mix.raise("No database server of the project accepts connections")
+         do: Mix.raise("No database server of the project can be reached from the sandbox")
 
       if own, do: Enum.each(managed, &set_up(&1, names[&1], task, aliases))
     end
@@ -82,11 +82,37 @@ defmodule Aiex.TestDatabase do
 
   defp rename(app, repo, own) do
     with name when is_binary(name) <- repo.config()[:database],
-         false <- String.contains?(name, own) or name == ":memory:" do
+         false <- name == ":memory:" or own?(Path.basename(name), own) do
       if @ports[repo.__adapter__()],
         do: point(app, repo, "#{String.slice(name, 0, @name_length_max)}_aiex#{own}"),
         else: point(app, repo, "aiex#{own}.#{Path.basename(name)}")
     end
+  end
+
+  # The number may also be in the developer's own name, as in `shop_test_2024`, which must never be dropped.
+  defp own?(name, own) do
+    String.ends_with?(name, "_aiex#{own}") or String.starts_with?(name, "aiex#{own}.") or
+      (name =~ own and not in_variable?(name, own) and not in_configuration?(own))
+  end
+
+  # Only a value that can be the name's source counts: others hold random digits, which differ between runs.
+  defp in_variable?(name, own) do
+    System.get_env()
+    |> Map.drop(~w(MIX_TEST_PARTITION AIEX_TEST_DATABASE))
+    |> Enum.any?(fn {_variable, value} -> value =~ own and (value =~ name or name =~ value) end)
+  end
+
+  defp in_configuration?(own) do
+    directory = Path.dirname(Mix.Project.config()[:config_path])
+
+    ["mix.exs", ".env*", Path.join(directory, "**/*.exs")]
+    |> Enum.flat_map(&Path.wildcard(&1, match_dot: true))
+    |> Enum.any?(fn file ->
+      case File.regular?(file) && File.read(file) do
+        {:ok, text} -> text =~ own
+        _ -> false
+      end
+    end)
   end
 
   # Gives a repo another database; one that is a file lies in the build directory.
