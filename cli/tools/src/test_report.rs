@@ -16,6 +16,8 @@ const MESSAGE_BYTES_MAX: usize = 1_500;
 const DIAGNOSTICS_BYTES_MAX: usize = 8_000;
 /// Most bytes of what the tests of a single run printed.
 const PRINTED_BYTES_MAX: usize = 40 << 10;
+/// Begins each result that a script for generating or measuring tests prints.
+const RESULT_MARK: &str = "{\"aiex_";
 /// Bytes of the whole report; below what a tool may answer.
 const REPORT_BYTES_MAX: usize = 60 << 10;
 
@@ -146,12 +148,16 @@ pub(crate) fn into_json(mut report: TestReport) -> String {
     }
 }
 
-/// The beginning of a text, cut after a line.
+/// The beginning of a text, cut after a line. The project's own output, such as its logs, gives way to a script's results.
 fn whole_lines(text: &str, limit: usize) -> String {
     if text.len() <= limit {
         return text.to_owned();
     }
-    let head = &text[..floor_boundary(text, limit)];
+    let lines = text.split_inclusive('\n');
+    let results =
+        String::from_iter(lines.filter_map(|line| Some(&line[line.find(RESULT_MARK)?..])));
+    let text = if results.is_empty() { text } else { &results };
+    let head = &text[..floor_boundary(text, limit.min(text.len()))];
     head[..head.rfind('\n').map_or(0, |at| at + 1)].to_owned()
 }
 
@@ -220,6 +226,13 @@ mod tests {
         assert!(
             !report.compiled && !report.passed() && report.diagnostics.contains("CompileError")
         );
+    }
+
+    #[test]
+    fn logs_do_not_push_out_a_scripts_results() {
+        let result = "{\"aiex_probe\":1}\n";
+        let printed = "[debug] compiling\n".repeat(9_000) + "." + result;
+        assert_eq!(whole_lines(&printed, PRINTED_BYTES_MAX), result);
     }
 
     #[test]

@@ -12,7 +12,7 @@ pub struct TestReport {
     pub tests: Vec<TestResult>,
     /// What the compiler or Mix said, when something did not end as it should.
     pub diagnostics: String,
-    /// With one run: what it wrote to standard output, in whole lines, the end left out when it is long.
+    /// With one run: what it wrote to standard output, in whole lines. Of a long one, only a script's results or the beginning.
     #[serde(default)]
     pub printed: String,
     /// With a second run, made elsewhere: the same of that one.

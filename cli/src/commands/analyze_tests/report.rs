@@ -135,6 +135,7 @@ impl CoverageReport {
         }
         self.failing.extend(found.failing.iter().cloned());
         self.notes.extend(found.stopped.clone());
+        self.notes.extend(wanted.limits_met());
         let unfit = found.unfit.iter();
         self.notes
             .extend(unfit.map(|(path, reason)| format!("{path}: {reason}")));

@@ -80,9 +80,10 @@ impl ReviewReport {
             ..Self::default()
         };
         let mut worth = Vec::new();
-        for (_, found) in measured {
+        for (wanted, found) in measured {
             worth.extend(worth_of_tests(found));
             report.add(texts, found);
+            report.notes.extend(wanted.limits_met());
         }
         let tests = runs.tests.iter();
         report.tests = tests.map(|test| line(test, runs, &worth)).collect();

@@ -71,7 +71,13 @@ pub(super) fn run(
         })?;
     if proposal.needs_probe() {
         let probed = report_of(&replay.call(RunTests::NAME, || probe(&proposal))?)?;
-        proposal = with_observations(proposal, &read_observations(&probed.printed));
+        let observations = read_observations(&probed.printed);
+        if observations.is_empty() {
+            remark.push_str(
+                "The run that calls the functions gave no result, so no call was recorded.\n\n",
+            );
+        }
+        proposal = with_observations(proposal, &observations);
     }
     if proposal.tests.is_empty() {
         return Ok(remark + &nothing_kept(&proposal, None));
@@ -88,7 +94,7 @@ fn keep_the_best(
     output: TestOutput,
     replay: &mut Replay,
 ) -> Result<String, Halt> {
-    let caveat = match &trial.nowhere_else {
+    let mut caveat = match &trial.nowhere_else {
         Some(reason) => format!(
             "\nThey ran only in this environment, so some may depend on its paths or clock: the run in a different environment failed ({reason}).\n"
         ),
@@ -99,6 +105,9 @@ fn keep_the_best(
         return Ok(nothing_kept(proposal, Some((&passed, trial))) + &caveat);
     }
     let wanted = wanted(index, proposal, &passed);
+    for limit in wanted.limits_met() {
+        let _ = writeln!(caveat, "\nNote: {limit}.");
+    }
     let measured = replay.call(RunTests::NAME, || measure(proposal, &passed, &wanted))?;
     let worth = Worth::of(proposal, passed, &measured_by(&wanted, &measured));
     if worth.filtered.kept.is_empty() {

@@ -75,7 +75,8 @@ pub(super) fn run(
             counted(plan.places(), "place"),
             counted(plan.edits.len(), "file")
         );
-        let answer = format!("Would {title}:\n\n{described}\n```diff\n{diff}```\n");
+        let scripts = unsearched_scripts(&plan.claim(&sources).map_err(refused)?);
+        let answer = format!("Would {title}:\n\n{described}{scripts}\n```diff\n{diff}```\n");
         return Ok(fitted(answer, &remark));
     }
     let edited = replay.try_call(EditFiles::NAME, || edit_request(&plan, &sources))?;
@@ -104,6 +105,21 @@ pub(super) fn run(
         plan.warnings.extend(unproved(&plan)?);
     }
     Ok(outcome(request, &plan, &describe(&plan), &edited.output))
+}
+
+/// Scripts are searched by the verification, which a dry run lacks, for the public names that the claim removes.
+fn unsearched_scripts(claim: &[String]) -> &'static str {
+    let removes_name = |line: &String| {
+        matches!(
+            line.split_once(' '),
+            Some(("-defmodule" | "-def" | "-defdelegate", _))
+        )
+    };
+    if claim.iter().any(removes_name) {
+        "\nScripts and deployment files were not searched for the old name; a run without --dry-run searches them.\n"
+    } else {
+        ""
+    }
 }
 
 fn outcome(request: &Request, plan: &Plan, described: &str, verdict: &str) -> String {

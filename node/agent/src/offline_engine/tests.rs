@@ -269,6 +269,7 @@ fn a_rename_is_one_guarded_call_and_a_dry_run_none() {
     );
     let preview = rename(true).answer();
     assert!(preview.contains("+  def plus(a, b)"), "{preview}");
+    assert!(preview.contains("were not searched for"), "{preview}");
 }
 
 #[test]

@@ -284,9 +284,25 @@ fn of_file_within(
         (rule.check)(&subject, &mut hits);
         findings.extend(hits.into_iter().map(|hit| finding(rule, file, hit)));
     }
+    keep_most_severe(&mut findings);
     findings.sort_by(|left, right| (left.line, &left.rule).cmp(&(right.line, &right.rule)));
-    findings.truncate(MAX_FINDINGS_PER_FILE);
     findings
+}
+
+/// Applies the limit of a file. The most severe finding says so, because shortened lists begin with it.
+fn keep_most_severe(findings: &mut Vec<Finding>) {
+    let all = findings.len();
+    if all <= MAX_FINDINGS_PER_FILE {
+        return;
+    }
+    findings.sort_by_key(|finding| (std::cmp::Reverse(finding.severity), finding.line));
+    findings.truncate(MAX_FINDINGS_PER_FILE);
+    if let Some(first) = findings.first_mut() {
+        first.message = format!(
+            "{} (this file has {all} findings; only the {MAX_FINDINGS_PER_FILE} most severe are reported)",
+            first.message
+        );
+    }
 }
 
 fn finding(rule: &Rule, file: &FileAnalysis, hit: Hit) -> Finding {

@@ -236,8 +236,13 @@ impl Measurement {
 
 /// Finds the test files of the module's own application that run its functions, by calls or by requests, nearest first.
 pub fn test_files(graph: &CodeGraph, module: &str) -> Vec<String> {
+    nearest_and_further_test_files(graph, module).0
+}
+
+/// The test files that are run, and those beyond [`TEST_FILES_MAX`].
+fn nearest_and_further_test_files(graph: &CodeGraph, module: &str) -> (Vec<String>, Vec<String>) {
     let Some((_, file)) = graph.module(module) else {
-        return Vec::new();
+        return (Vec::new(), Vec::new());
     };
     let own = application(&file.path);
     let mut found: BTreeMap<&str, u8> = BTreeMap::new();
@@ -265,11 +270,9 @@ pub fn test_files(graph: &CodeGraph, module: &str) -> Vec<String> {
         .map(|(path, distance)| (distance, path))
         .collect();
     paths.sort_unstable();
-    paths
-        .into_iter()
-        .take(TEST_FILES_MAX)
-        .map(|(_, path)| path.to_owned())
-        .collect()
+    let mut paths = paths.into_iter().map(|(_, path)| path.to_owned());
+    let nearest = paths.by_ref().take(TEST_FILES_MAX).collect();
+    (nearest, paths.collect())
 }
 
 #[cfg(test)]

@@ -346,3 +346,17 @@ fn templates_use_private_functions() {
     ];
     assert_eq!(project_lines("unused_private", &files), ["lib/a.ex:4"]);
 }
+
+#[test]
+fn a_file_with_too_many_findings_keeps_the_most_severe_and_says_so() {
+    let function = |number| format!("  def f{number}(x), do: String.to_atom(x)\n");
+    let functions: String = (0..=super::MAX_FINDINGS_PER_FILE).map(function).collect();
+    let text = format!("defmodule A do\n{functions}end\n");
+    let file = Arc::new(analyze_file("lib/a.ex", &text));
+    let graph = CodeGraph::build(std::slice::from_ref(&file));
+    let found = of_file(&graph, &file, &text);
+    assert_eq!(found.len(), super::MAX_FINDINGS_PER_FILE);
+    assert!(found.iter().all(|it| it.severity > super::Severity::Hint));
+    let note = "only the 200 most severe are reported)";
+    assert!(found[0].message.ends_with(note), "{:?}", found[0]);
+}

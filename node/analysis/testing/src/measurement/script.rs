@@ -1,6 +1,9 @@
 //! The test file that measures.
 
-use super::{MUTANTS_MAX, MeasuredFile, MeasuredFunction, application, test_files};
+use super::{
+    MUTANTS_MAX, MeasuredFile, MeasuredFunction, TEST_FILES_MAX, application,
+    nearest_and_further_test_files,
+};
 use crate::mutation::{Mutant, mutants, spread};
 use crate::test_gen::TestProposal;
 use aiex_graph::CodeGraph;
@@ -49,6 +52,12 @@ pub struct MeasurementRequest {
     pub budget_ms: u64,
     /// Time to find out what the tests reach, beside `budget_ms`; within it if absent.
     pub coverage_ms: Option<u64>,
+    /// Mutants that are not in the sample. More time does not bring them in.
+    pub mutants_left_out: usize,
+    /// Test files beyond the limit of some module; those that are also in `files` run for another.
+    pub files_left_out: BTreeSet<String>,
+    /// Source files that the judged tests call, beyond those that are measured.
+    pub subjects_left_out: usize,
 }
 
 impl MeasurementRequest {
@@ -59,14 +68,20 @@ impl MeasurementRequest {
         module: &str,
         mutants_max: usize,
     ) -> Option<Self> {
+        let mut wanted = Self::with_all_mutants(graph, sources, module)?;
+        wanted.sample_mutants(mutants_max);
+        Some(wanted)
+    }
+
+    fn with_all_mutants(graph: &CodeGraph, sources: &dyn SourceText, module: &str) -> Option<Self> {
         let (_, file) = graph.module(module)?;
         let text = sources.text(&file.path)?;
-        let mut mutants = spread(mutants(file, &text, module));
-        mutants.truncate(mutants_max.min(MUTANTS_MAX));
+        let (files, further) = nearest_and_further_test_files(graph, module);
         Some(Self {
             subjects: vec![MeasuredFile::new(file, &text, Some(module))?],
-            mutants,
-            files: test_files(graph, module),
+            mutants: mutants(file, &text, module),
+            files,
+            files_left_out: further.into_iter().collect(),
             ..Self::default()
         })
     }
@@ -86,7 +101,7 @@ impl MeasurementRequest {
         let own = application(&proposal.path);
         let schemas: BTreeSet<&String> = plan.changesets.iter().map(|(it, _)| it).collect();
         let schemas = schemas.into_iter();
-        for more in schemas.filter_map(|it| Self::of_module(graph, sources, it, MUTANTS_MAX)) {
+        for more in schemas.filter_map(|it| Self::with_all_mutants(graph, sources, it)) {
             for subject in more.subjects {
                 let is_new = wanted.subjects.iter().all(|it| it.path != subject.path);
                 if !is_new || application(&subject.path) != own {
@@ -100,11 +115,12 @@ impl MeasurementRequest {
                 wanted.mutants.extend(inside.cloned());
                 let files = more.files.iter().filter(|it| !wanted.files.contains(it));
                 wanted.files.extend(files.cloned().collect::<Vec<_>>());
+                let further = more.files_left_out.iter().cloned();
+                wanted.files_left_out.extend(further);
                 wanted.subjects.push(subject);
             }
         }
-        wanted.mutants = spread(wanted.mutants);
-        wanted.mutants.truncate(mutants_max.min(MUTANTS_MAX));
+        wanted.sample_mutants(mutants_max);
         Some(wanted)
     }
 
@@ -128,8 +144,7 @@ impl MeasurementRequest {
             }
             wanted.subjects.push(subject);
         }
-        wanted.mutants = spread(wanted.mutants);
-        wanted.mutants.truncate(mutants_max.min(MUTANTS_MAX));
+        wanted.sample_mutants(mutants_max);
         let own = application(&wanted.subjects.first()?.path).to_owned();
         let tests = graph.files().map(|file| file.path.as_str());
         wanted.files = tests
@@ -137,6 +152,40 @@ impl MeasurementRequest {
             .map(ToOwned::to_owned)
             .collect();
         Some(wanted)
+    }
+
+    /// Says what the limits of a run leave out, a line for each limit that is met.
+    pub fn limits_met(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        // Without any mutants, only coverage was asked for.
+        if self.mutants_left_out > 0 && !self.mutants.is_empty() {
+            let sample = self.mutants.len();
+            let all = sample + self.mutants_left_out;
+            lines.push(format!(
+                "the run is limited to a sample of {sample} of the {all} mutations; the others were not tried"
+            ));
+        }
+        let further = self.files_left_out.iter();
+        let not_run = further.filter(|path| !self.files.contains(path)).count();
+        if not_run > 0 {
+            lines.push(format!(
+                "only the {TEST_FILES_MAX} nearest test files of a module are run, which leaves out {not_run}; tests there may cover the same lines and catch the same mutations"
+            ));
+        }
+        if self.subjects_left_out > 0 {
+            lines.push(format!(
+                "only the source files that the tests call most are measured, which leaves out {}; a test that adds nothing here may be needed there",
+                self.subjects_left_out
+            ));
+        }
+        lines
+    }
+
+    fn sample_mutants(&mut self, mutants_max: usize) {
+        let all = self.mutants.len();
+        self.mutants = spread(std::mem::take(&mut self.mutants));
+        self.mutants.truncate(mutants_max.min(MUTANTS_MAX));
+        self.mutants_left_out += all - self.mutants.len();
     }
 }
 

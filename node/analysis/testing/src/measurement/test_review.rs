@@ -1,7 +1,7 @@
 //! The tests of one file, judged one by one beside all others.
 
 use super::requests::is_named_after;
-use super::{Fate, Measurement, MeasurementRequest, application, test_files};
+use super::{Fate, Measurement, MeasurementRequest, application, nearest_and_further_test_files};
 use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::ChunkKind;
 use aiex_syntax::source_provider::SourceText;
@@ -40,21 +40,27 @@ impl MeasurementRequest {
         mutants_max: usize,
     ) -> Option<Self> {
         let text = sources.text(path)?.into_owned();
-        let subjects = subjects(graph, path);
+        let mut subjects = subjects(graph, path);
+        let subjects_left_out = subjects.len().saturating_sub(SUBJECTS_MAX);
+        subjects.truncate(SUBJECTS_MAX);
         let paths: Vec<&str> = subjects.iter().map(|(path, _)| *path).collect();
         let mut wanted = Self::of_files(graph, sources, &paths, mutants_max)?;
-        let modules = subjects.iter().flat_map(|(_, modules)| modules);
-        let others: BTreeSet<String> = modules
-            .flat_map(|module| test_files(graph, module))
-            .filter(|other| other != path)
-            .collect();
+        let mut others: BTreeSet<String> = BTreeSet::new();
+        for module in subjects.iter().flat_map(|(_, modules)| modules) {
+            let (nearest, further) = nearest_and_further_test_files(graph, module);
+            others.extend(nearest);
+            wanted.files_left_out.extend(further);
+        }
+        others.remove(path);
+        wanted.files_left_out.remove(path);
+        wanted.subjects_left_out = subjects_left_out;
         wanted.files = others.into_iter().collect();
         wanted.candidates = Some(text);
         Some(wanted)
     }
 }
 
-/// The files that tests are named after or call most, each with the modules meant there. Fixtures are not what is tested.
+/// The files that tests are named after or call, most called first, each with the modules meant there. Fixtures are not what is tested.
 fn subjects<'g>(graph: &'g CodeGraph, path: &str) -> Vec<(&'g str, BTreeSet<&'g str>)> {
     let Some(file) = graph.file(path) else {
         return Vec::new();
@@ -90,8 +96,8 @@ fn subjects<'g>(graph: &'g CodeGraph, path: &str) -> Vec<(&'g str, BTreeSet<&'g 
     }
     let mut called: Vec<_> = called.into_iter().collect();
     called.sort_by_key(|(_, (calls, _))| std::cmp::Reverse(*calls));
-    let most = called.into_iter().take(SUBJECTS_MAX);
-    most.map(|(path, (_, modules))| (path, modules)).collect()
+    let called = called.into_iter();
+    called.map(|(path, (_, modules))| (path, modules)).collect()
 }
 
 /// What each judged test adds, in the order they ran.

@@ -22,7 +22,7 @@ fn the_script_names_sources_functions_and_mutants() {
         files: vec!["apps/shop/test/shop/cart_test.exs".to_owned()],
         candidates: Some("a \"b\" #{c}".to_owned()),
         budget_ms: 5_000,
-        coverage_ms: None,
+        ..MeasurementRequest::default()
     });
     for part in [
         "def budget_ms, do: 5000",
@@ -136,4 +136,36 @@ fn tests_reach_modules_by_requests() {
         let subjects: Vec<&str> = wanted.subjects.iter().map(|it| it.path.as_str()).collect();
         assert_eq!(subjects, [tested], "and no fixture");
     }
+}
+
+#[test]
+fn every_limit_that_is_met_is_named() {
+    let mut sources = BTreeMap::new();
+    for name in ["A", "B", "C", "D", "E"] {
+        let text = format!("defmodule {name} do\n  def add(a, b), do: a + b\nend\n");
+        sources.insert(format!("lib/{name}.ex"), text);
+    }
+    for number in 0..TEST_FILES_MAX + 2 {
+        let calls = "[A.add(1, 2), B.add(1, 2), C.add(1, 2), D.add(1, 2), E.add(1, 2)]";
+        let text = format!(
+            "defmodule T{number}Test do\n  use ExUnit.Case\n  test \"x\" do\n    {calls}\n  end\nend\n"
+        );
+        sources.insert(format!("test/t{number}_test.exs"), text);
+    }
+    let files: Vec<_> = sources
+        .iter()
+        .map(|(path, text)| std::sync::Arc::new(analyze_file(path, text)))
+        .collect();
+    let graph = CodeGraph::build(&files);
+    let wanted = MeasurementRequest::of_tests(&graph, &sources, "test/t0_test.exs", 1);
+    let lines = wanted.expect("subjects").limits_met();
+    assert_eq!(lines.len(), 3, "{lines:?}");
+    assert!(lines[0].contains("a sample of 1 of the "), "{lines:?}");
+    assert!(lines[1].contains("run, which leaves out 2;"), "{lines:?}");
+    assert!(
+        lines[2].contains("measured, which leaves out 1;"),
+        "{lines:?}"
+    );
+    let coverage = MeasurementRequest::of_module(&graph, &sources, "A", 0).expect("functions");
+    assert_eq!(coverage.limits_met(), [lines[1].as_str()]);
 }

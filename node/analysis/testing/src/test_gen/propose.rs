@@ -76,6 +76,14 @@ pub fn propose(
         randomness: randomness(sources, application(&file.path)),
         proposal: test_file_header::empty(graph, module, file),
     };
+    // First, because a report names only the first few that are skipped.
+    if let Some(first) = public.get(MAX_FUNCTIONS) {
+        let (tried, all) = (MAX_FUNCTIONS, public.len());
+        proposer.skip(
+            format!("{}/{}", first.name, first.arity.1),
+            format!("not tried, nor any after it: the limit is {tried} public functions, and the module has {all}"),
+        );
+    }
     proposer.module_doctest();
     for chunk in public.iter().take(MAX_FUNCTIONS) {
         proposer.function(chunk);

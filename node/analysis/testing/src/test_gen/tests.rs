@@ -474,3 +474,16 @@ fn what_only_the_own_process_keeps_stands_against_no_test() {
     let tried = |name: &str| proposal.searched.iter().any(|it| it.function == name);
     assert_eq!(["to/1", "seen/1", "who/1"].map(tried), [true, true, false]);
 }
+
+#[test]
+fn functions_beyond_the_limit_are_reported() {
+    let function = |number| format!("  def f{number}, do: 1\n");
+    let functions: String = (0..MAX_FUNCTIONS + 2).map(function).collect();
+    let text = format!("defmodule Many do\n{functions}end\n");
+    let (graph, sources) = project(&[("lib/many.ex", text.as_str())]);
+    let proposal = propose(&graph, &sources, "Many").expect("a proposal");
+    assert_eq!(
+        proposal.skipped[0].reason,
+        "not tried, nor any after it: the limit is 200 public functions, and the module has 202"
+    );
+}
