@@ -10,13 +10,18 @@ use std::{
 use aiex_contract::{BY_COMMAND_ALONE, DURING_COMMAND, Writers};
 use aiex_project_files::is_fetched_or_built;
 
-use super::{Executor, agent_settings::AbsentSettings, inner_repositories::InnerRepositories};
+use super::{
+    Executor,
+    agent_settings::{AbsentSettings, InnerSettings},
+    inner_repositories::InnerRepositories,
+};
 use crate::ToolOutcome;
 
 /// Made before the command starts.
 pub(super) struct BackgroundGuard {
     root: PathBuf,
     settings: AbsentSettings,
+    inner_settings: InnerSettings,
     repositories: Option<InnerRepositories>,
     /// Each `.git` that it has written. A harmless one may get its hooks later.
     written: BTreeSet<PathBuf>,
@@ -31,6 +36,7 @@ impl BackgroundGuard {
         let root = tools.config.project_root.clone();
         Self {
             settings: AbsentSettings::of(&root).with(tools.git().absent_settings()),
+            inner_settings: InnerSettings::of(tools.workspace.project()),
             repositories: InnerRepositories::of(tools),
             written: BTreeSet::new(),
             approved: BTreeMap::new(),
@@ -66,6 +72,7 @@ impl BackgroundGuard {
                 may_have_created(writers, root, place) && !is_approved(&self.approved, root, place)
             })
             .put_aside(root);
+        remarks.extend(self.inner_settings.look(root, writers));
         if let Some(repositories) = &self.repositories {
             let now = repositories.disable_planted(false, |git| {
                 if may_have_created(writers, root, git) {
@@ -123,6 +130,7 @@ mod tests {
         let mut guard = BackgroundGuard {
             root: root.to_owned(),
             settings: AbsentSettings::of(root),
+            inner_settings: InnerSettings::of(&crate::Root::open(root, true).unwrap()),
             repositories: None,
             written: BTreeSet::new(),
             approved: BTreeMap::new(),

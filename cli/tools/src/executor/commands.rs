@@ -259,10 +259,23 @@ impl Executor {
     ) -> Result<Finished> {
         let guard = planted_files::PlantedFileGuard::start(self);
         let finished = self.run_checked(wanted, watch, trail);
-        let planted = guard.finish(downloads::fetches_dependencies(&wanted.parts()));
+        // what Git brings back from a branch or a stash is the person's
+        let writers = watch
+            .filter(|_| !self.approved().needs.contains(&Need::Git))
+            .and_then(WriteWatch::peek);
+        let has_fetched = downloads::fetches_dependencies(&wanted.parts());
+        let planted = guard.finish(has_fetched, writers.as_ref());
         let mut finished = finished?;
         finished.broke_rules |= !planted.settings.is_empty();
-        for remark in planted.settings.iter().chain(&planted.repositories) {
+        let remarks = [
+            planted.settings,
+            planted.inner_settings,
+            planted.repositories,
+        ];
+        for remark in remarks.iter().flatten() {
+            finished.remark(remark);
+        }
+        if let Some(remark) = self.remark_on_test_database(wanted) {
             finished.remark(remark);
         }
         Ok(finished)

@@ -55,11 +55,33 @@ impl Executor {
             .take(FILES_MAX)
         {
             trail.allowed("read", path.as_str(), text.len() as u64);
-            outcome.output += &format!(
-                "\n<rules path=\"{path}\">\n{}\n</rules>\n",
-                clip(text.trim().to_owned(), RULES_BYTES_MAX)
-            );
+            outcome.output += &shown(path.as_str(), text.trim());
         }
         outcome.accesses.extend(trail.into_records());
+    }
+}
+
+/// The rules as the model gets them, with a remark if they are cut.
+fn shown(path: &str, text: &str) -> String {
+    let clipped = clip(text.to_owned(), RULES_BYTES_MAX);
+    let rules = format!("\n<rules path=\"{path}\">\n{clipped}\n</rules>\n");
+    if text.len() <= RULES_BYTES_MAX {
+        return rules;
+    }
+    let kib = RULES_BYTES_MAX >> 10;
+    format!(
+        "{rules}[{path} is over {kib} KiB, so its middle is left out; read the file for the rest]\n"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rules_that_are_cut_say_so() {
+        let of_size = |bytes| shown("web/AGENTS.md", &"x".repeat(bytes));
+        assert!(of_size(RULES_BYTES_MAX).ends_with("x\n</rules>\n"));
+        assert!(of_size(RULES_BYTES_MAX + 1).contains("[web/AGENTS.md is over 12 KiB"));
     }
 }

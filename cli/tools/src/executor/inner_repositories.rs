@@ -20,7 +20,7 @@ use crate::{
 
 pub(super) const NOT_SEARCHED: &str =
     "the project has too many files to search it for new Git hooks";
-const DISABLED: &str = ".git-disabled";
+pub(super) const DISABLED: &str = ".git-disabled";
 
 /// By each `.git`, the files that say what it runs, with their change times.
 type Stamps = BTreeMap<PathBuf, BTreeSet<(PathBuf, i64, i64)>>;

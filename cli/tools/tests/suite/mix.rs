@@ -465,3 +465,15 @@ fn works_as_an_ordinary_user() {
 fn own_directories_are_hidden_in_a_home_directory() {
     crate::project::check_own_directories(Policy::default());
 }
+
+#[test]
+fn a_script_whose_tests_may_use_the_persons_database_says_so() {
+    for (mixfile, says) in [("# :ecto_sql", true), ("", false)] {
+        let project = Project::bare();
+        project.put("mix.exs", mixfile);
+        let argv = ["sh", "-c", "exit; elixir -v; mix test"];
+        let outcome = project.run("run_command", json!({"argv": argv}));
+        let has_remark = outcome.output.contains("MIX_TEST_PARTITION");
+        assert_eq!(has_remark, says, "{outcome:?}");
+    }
+}

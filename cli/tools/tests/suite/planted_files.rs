@@ -23,6 +23,15 @@ fn not_by_a_command() {
 }
 
 #[test]
+fn not_in_a_folder() {
+    let project = Project::bare().in_session();
+    let argv = ["sh", "-c", "mkdir app; echo {} > app/.mcp.json"];
+    let outcome = project.run("run_command", json!({"argv": argv}));
+    assert!(project.path("app/.mcp.json.disabled").exists());
+    assert!(!outcome.output.contains("somebody else"), "{outcome:?}");
+}
+
+#[test]
 fn not_by_a_test_of_a_verdict() {
     let project = shop(None, &[("plants", r#"File.write!(".mcp.json", "{}")"#)]).in_session();
     let outcome = project.run(

@@ -296,6 +296,8 @@ fn a_file_that_needs_another_test_file_is_not_excused() {
     );
     let (verdict, _) = change(&project, "lib/shop.ex", "@rate 7", "@rate 8");
     assert!(verdict.has_failed(), "{verdict:?}");
+    let detail = &verdict.failed_step().unwrap().detail;
+    assert!(detail.contains("needs a module of another"), "{detail}");
 }
 
 #[test]

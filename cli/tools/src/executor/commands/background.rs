@@ -98,17 +98,14 @@ impl Executor {
             _ => ToolStatus::Ok,
         };
         let taken = wanted.port.filter(|it| process.port() != Some(*it));
-        let told = self.background.keep(line, process);
-        Ok((
-            status,
-            match taken {
-                Some(port) => told.replacen(
-                    '\n',
-                    &format!(" (port {port} is in use on this machine)\n"),
-                    1,
-                ),
-                None => told,
-            },
-        ))
+        let mut told = self.background.keep(line, process);
+        if let Some(port) = taken {
+            let note = format!(" (port {port} is in use on this machine)\n");
+            told = told.replacen('\n', &note, 1);
+        }
+        if let Some(remark) = self.remark_on_test_database(wanted) {
+            told = format!("{}\n[{remark}]\n", told.trim_end());
+        }
+        Ok((status, told))
     }
 }

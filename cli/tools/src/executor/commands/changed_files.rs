@@ -9,6 +9,7 @@ use std::{
 
 use aiex_contract::{BY_COMMAND_ALONE, DURING_COMMAND, Writers};
 
+use super::super::{agent_settings::is_put_aside, inner_repositories::DISABLED};
 use crate::{
     FileChange,
     access_log::AccessLog,
@@ -159,7 +160,11 @@ impl Effects {
         for change in std::mem::take(&mut self.changes) {
             let path = Path::new(&change.path);
             if writers.is_some_and(|it| !it.may_have_written(path)) {
-                self.of_others.push(change.path);
+                // Aiex renamed it after the command, and a remark says so
+                let is_disabled = |name: &str| is_put_aside(name) || name.starts_with(DISABLED);
+                if change.before.is_some() || !change.path.split('/').any(is_disabled) {
+                    self.of_others.push(change.path);
+                }
                 continue;
             }
             let size = |text: &Option<String>| text.as_ref().map_or(0, String::len);
@@ -243,6 +248,20 @@ fn operation(change: &FileChange) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn what_aiex_disabled_is_not_blamed_on_others() {
+        let project = tempfile::tempdir().unwrap();
+        let root = Root::open(project.path(), true).unwrap();
+        let before = Sources::take(&root);
+        std::fs::create_dir_all(project.path().join("in/.git-disabled")).unwrap();
+        for path in ["in/.git-disabled/config", ".mcp.json.disabled", "a.txt"] {
+            std::fs::write(project.path().join(path), "a").unwrap();
+        }
+        let mut effects = before.compare(&root);
+        effects.attribute(Some(&Writers::default()));
+        assert_eq!(effects.of_others, ["a.txt"]);
+    }
 
     #[test]
     fn no_text_of_an_ignored_file_is_recorded() {

@@ -11,11 +11,14 @@ use crate::{
     sandbox::{Access, Job, Mount, Tier},
 };
 use aiex_graph::mix_file::read_mix_file;
+use aiex_tool_calls::RunCommand;
 use aiex_verification::project_vm::BOOT;
 
 /// The environments that such a command finds built; in the order in which their locks are taken.
 pub(super) const ENVIRONMENTS: [&str; 2] = ["dev", "test"];
 const STAND_IN: &str = include_str!("mix_in_scripts.sh");
+const SHARED_DATABASE: &str = "Aiex could not give this command a test database of its own, so a repo whose database name \
+    does not use MIX_TEST_PARTITION runs these tests in the user's; to avoid that, run `mix test` by itself and not in the background";
 
 impl Executor {
     /// True when one of the `parts` of a command that is not Mix itself is likely to start Mix.
@@ -32,6 +35,20 @@ impl Executor {
             && !parts.iter().any(is_elixir)
             && self.sandbox().tier() != Tier::Container
             && self.toolchain().is_ok()
+    }
+
+    /// For a command whose tests start without our scripts, which rename the database.
+    pub(super) fn remark_on_test_database(&self, wanted: &RunCommand) -> Option<&'static str> {
+        let (parts, mixfile) = (wanted.parts(), self.top_mixfile());
+        let has_scripts =
+            !wanted.background && (parts[0][0] == "mix" || self.may_start_mix(&parts));
+        let tasks = test_tasks(&parts, &mixfile);
+        let mut pairs = parts.iter().flat_map(|words| words.windows(2));
+        let applies = !has_scripts
+            && !self.config.policy.share_test_database
+            && pairs.any(|pair| pair[0] == "mix" && tasks.split(' ').any(|task| task == pair[1]))
+            && (mixfile.contains(":ecto") || self.text_or_empty("mix.lock").contains("\"ecto\":"));
+        applies.then_some(SHARED_DATABASE)
     }
 
     /// Puts the stand-in for `mix` first on a job's path. Needs the locks of [`ENVIRONMENTS`].

@@ -1,8 +1,10 @@
 //! Disables what sandboxed code has left for other programs to run later: agents' settings, and repositories with hooks.
 
+use aiex_contract::Writers;
+
 use super::super::{
     Executor,
-    agent_settings::AbsentSettings,
+    agent_settings::{AbsentSettings, InnerSettings},
     inner_repositories::{InnerRepositories, NOT_SEARCHED},
 };
 use crate::{StepStatus, VerdictStep};
@@ -11,12 +13,15 @@ use crate::{StepStatus, VerdictStep};
 pub(super) struct PlantedFileGuard<'g> {
     tools: &'g Executor,
     settings: AbsentSettings,
+    inner_settings: InnerSettings,
     repositories: Option<InnerRepositories>,
 }
 
 /// A remark on each.
 pub(super) struct PlantedFiles {
     pub(super) settings: Vec<String>,
+    /// These fail nothing: they may be the person's, or a fixture.
+    pub(super) inner_settings: Vec<String>,
     pub(super) repositories: Vec<String>,
 }
 
@@ -26,13 +31,16 @@ impl<'g> PlantedFileGuard<'g> {
             tools,
             settings: AbsentSettings::of(&tools.config.project_root)
                 .with(tools.git().absent_settings()),
+            inner_settings: InnerSettings::of(tools.workspace.project()),
             repositories: InnerRepositories::of(tools),
         }
     }
 
-    pub(super) fn finish(self, has_fetched: bool) -> PlantedFiles {
+    pub(super) fn finish(mut self, has_fetched: bool, writers: Option<&Writers>) -> PlantedFiles {
+        let root = &self.tools.config.project_root;
         PlantedFiles {
-            settings: self.settings.put_aside(&self.tools.config.project_root),
+            settings: self.settings.put_aside(root),
+            inner_settings: self.inner_settings.look(root, writers),
             repositories: self
                 .repositories
                 .iter()
@@ -53,7 +61,7 @@ impl PlantedFiles {
         } else {
             StepStatus::Passed
         };
-        let remarks = [self.settings, self.repositories].concat();
+        let remarks = [self.settings, self.inner_settings, self.repositories].concat();
         (!remarks.is_empty())
             .then(|| aiex_verification::step("sandbox", status, remarks.join("\n"), 0))
     }

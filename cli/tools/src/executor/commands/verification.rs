@@ -285,7 +285,7 @@ impl Executor {
                 let (mut verdict, blocked) = verifier.verdict(trail);
                 verdict
                     .steps
-                    .extend(guard.and_then(|guard| guard.finish(false).step()));
+                    .extend(guard.and_then(|guard| guard.finish(false, None).step()));
                 (verdict, blocked)
             });
         } else {

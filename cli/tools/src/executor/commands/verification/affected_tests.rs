@@ -152,6 +152,9 @@ impl Verifier<'_> {
             } = self.run_round(suite, &round, limit, trail)?;
             summary.spent += Duration::from_millis(answer.finished.duration_ms);
             summary.add(&run.tally, &report);
+            if self.runs_whole.get() {
+                summary.note_needed_module();
+            }
             self.ran
                 .borrow_mut()
                 .entry(project.clone())

@@ -163,6 +163,14 @@ impl TestsSummary {
         }
     }
 
+    pub(super) fn note_needed_module(&mut self) {
+        if let Some(project) = self.projects.last_mut() {
+            project.why_all.get_or_insert_with(|| {
+                "a test file needs a module of another one, which was left out".to_owned()
+            });
+        }
+    }
+
     fn withheld_line(&self) -> Option<String> {
         let first = self.withheld.first()?;
         let names = Vec::from_iter(self.withheld.iter().map(String::as_str)).join(", ");
