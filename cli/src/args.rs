@@ -101,7 +101,7 @@ Examples:
 Exit codes:
   0 done   1 failed   2 wrong usage   3 not authenticated or not allowed   4 limit or budget
   5 denied at an approval   6 verification failed   7 cluster not reachable
-  8 could not be checked   130 interrupted
+  8 could not be checked   9 a task needs an answer   130 interrupted
 
 Environment: AIEX_ENDPOINT, AIEX_TOKEN, AIEX_CA_FILE, AIEX_MODEL, AIEX_CONFIG, AIEX_DATA_DIR, AIEX_NODE_BINARY, NO_COLOR";
 

@@ -51,6 +51,9 @@ impl CustomCommands {
             };
             found.0.insert(name.replace(' ', "-"), command);
         }
+        for (path, reason) in aiex_executor::skills_beyond_limit(&root, home) {
+            skipped.push(format!("skipped the command {}: {reason}", path.display()));
+        }
         let places = Vec::from_iter(root.ancestors().take_while(|it| it.starts_with(top)));
         for folder in places
             .iter()
@@ -113,7 +116,16 @@ impl CustomCommands {
             .standard_filters(false)
             .max_depth(Some(DEPTH_MAX))
             .build();
-        for entry in walk.flatten().take(COMMANDS_MAX) {
+        // The first entry is the folder itself.
+        let mut entries = walk.flatten().skip(1);
+        for entry in entries.by_ref().take(COMMANDS_MAX) {
+            let is_directory = entry.file_type().is_some_and(|kind| kind.is_dir());
+            if is_directory && entry.depth() == DEPTH_MAX && has_markdown(entry.path()) {
+                skipped.push(format!(
+                    "skipped the commands in {}: they are more than {DEPTH_MAX} levels deep",
+                    entry.path().display()
+                ));
+            }
             let inner = entry
                 .path()
                 .strip_prefix(folder)
@@ -133,7 +145,23 @@ impl CustomCommands {
                 )),
             }
         }
+        if entries.next().is_some() {
+            skipped.push(format!(
+                "skipped the rest of {}: only {COMMANDS_MAX} files and directories are searched for commands",
+                folder.display()
+            ));
+        }
     }
+}
+
+/// A deep directory without Markdown, as in `.git`, needs no warning.
+fn has_markdown(directory: &Path) -> bool {
+    let walk = ignore::WalkBuilder::new(directory)
+        .standard_filters(false)
+        .build();
+    walk.flatten()
+        .take(COMMANDS_MAX)
+        .any(|entry| entry.path().extension().is_some_and(|it| it == "md"))
 }
 
 /// The word that a leading `[0]` names, and the rest.
@@ -249,5 +277,24 @@ mod tests {
             "Fix a b for $10: 'a b' $1"
         );
         assert_eq!(commands.expand("mine now").unwrap(), "mine\n\nnow");
+    }
+
+    #[test]
+    fn commands_beyond_the_limits_are_reported() {
+        let place = tempfile::tempdir().unwrap();
+        let folder = place.path();
+        let warnings = || {
+            let mut skipped = Vec::new();
+            CustomCommands::default().add(folder, None, &mut skipped);
+            skipped.join("\n")
+        };
+        fs::create_dir_all(folder.join("a/b/c")).unwrap();
+        assert_eq!(warnings(), "");
+        fs::write(folder.join("a/b/c/deep.md"), "").unwrap();
+        assert!(warnings().ends_with("a/b/c: they are more than 3 levels deep"));
+        for number in 0..COMMANDS_MAX {
+            fs::write(folder.join(format!("{number}.md")), "").unwrap();
+        }
+        assert!(warnings().contains("only 500 files and directories"));
     }
 }

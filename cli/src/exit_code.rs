@@ -108,6 +108,7 @@ mod tests {
             Exit::VerificationFailed,
             Exit::Unreachable,
             Exit::NotChecked,
+            Exit::NeedsAnswer,
             Exit::Interrupted,
         ];
         for exit in table {

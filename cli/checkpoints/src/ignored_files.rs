@@ -5,7 +5,7 @@ use crate::draft::Draft;
 use crate::error::Error;
 use crate::history::{Checkpoint, Checkpoints, Config};
 use crate::object_store::ObjectId;
-use crate::scan::{FILE_BYTES_MAX, NEVER_KEPT};
+use crate::scan::{DEPTH_MAX, FILE_BYTES_MAX, NEVER_KEPT};
 use crate::session_work::SessionWork;
 use crate::tree::TreeEntry;
 use aiex_contract::TurnNumber;
@@ -30,7 +30,7 @@ pub struct BegunCommand {
     directories: Vec<PathBuf>,
 }
 
-/// What a command overwrote or deleted of the files that are ignored or over 16 MiB.
+/// What a command overwrote or deleted of the files that are ignored, over 16 MiB or too deep.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Overwritten {
     pub kept: Vec<PathBuf>,
@@ -192,6 +192,7 @@ pub(crate) fn list(config: &Config) -> (Vec<(PathBuf, Metadata)>, Vec<PathBuf>) 
                 waiting.push_back((at.join(&name), inside));
             } else if (metadata.is_file() || metadata.is_symlink() || metadata.is_dir())
                 && (metadata.len() > FILE_BYTES_MAX
+                    || at.iter().count() >= DEPTH_MAX
                     || !rules.as_ref().is_some_and(|it| it.has_file(&name)))
             {
                 files.push((at.join(&name), metadata));

@@ -17,7 +17,8 @@ use std::path::{Path, PathBuf};
 
 const ENTRIES_MAX: u64 = 100_000;
 const MIB_MAX: u64 = 1_024;
-const DEPTH_MAX: usize = 64;
+/// A directory this many levels below the root is left out.
+pub(crate) const DEPTH_MAX: usize = 64;
 pub(crate) const FILE_BYTES_MAX: u64 = 16 << 20;
 /// No restore may change these.
 pub(crate) const NEVER_KEPT: [&str; 2] = [".git", ".aiex.toml"];

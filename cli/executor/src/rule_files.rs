@@ -85,6 +85,13 @@ impl FoundRules {
         search.found.list.of_dependencies = of_dependencies(&root);
         search.found.list.skills = crate::skills::listed(&root, person.home.as_deref());
         search.add_linked_skills();
+        for (place, reason) in crate::skills::skills_beyond_limit(&root, person.home.as_deref()) {
+            // A node finds the project's own skills among its files, however many they are.
+            if !place.starts_with(&root) {
+                let path = search.name(&place);
+                search.found.skipped.push(Skipped { path, reason });
+            }
+        }
         search.found
     }
 

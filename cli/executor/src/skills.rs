@@ -49,6 +49,23 @@ pub fn named_skills(root: &Path, home: Option<&Path>) -> Vec<[String; 3]> {
         .collect()
 }
 
+/// For each place with too many skills, the first entry that is left out, and why.
+pub fn skills_beyond_limit(root: &Path, home: Option<&Path>) -> Vec<(PathBuf, String)> {
+    let top = repository_top(root, home);
+    let places = root.ancestors().take_while(|place| place.starts_with(top));
+    let first_left_out: BTreeSet<PathBuf> = places
+        .filter_map(first_beyond_limit)
+        .chain(home.and_then(first_beyond_limit))
+        .collect();
+    let reason = format!(
+        "it and any later skills there are beyond the limit of {SKILLS_MAX} for one directory"
+    );
+    first_left_out
+        .into_iter()
+        .map(|path| (path, reason.clone()))
+        .collect()
+}
+
 /// The skills from the project up to the repository's top, each as it is named and where it really is.
 pub(crate) fn of_repository(root: &Path, top: &Path) -> impl Iterator<Item = (PathBuf, PathBuf)> {
     root.ancestors()
@@ -61,13 +78,20 @@ pub(crate) fn is_within(real: &Path, top: &Path) -> bool {
         .is_ok_and(|it| !it.iter().any(|name| name == ".git"))
 }
 
-fn below(base: &Path) -> impl Iterator<Item = (PathBuf, PathBuf)> {
-    let entries = SKILL_FOLDERS
+fn entries(base: &Path) -> impl Iterator<Item = std::fs::DirEntry> {
+    SKILL_FOLDERS
         .iter()
         .flat_map(|it| std::fs::read_dir(base.join(it)))
         .flatten()
-        .flatten();
-    entries.take(SKILLS_MAX).filter_map(|entry| {
+        .flatten()
+}
+
+fn first_beyond_limit(base: &Path) -> Option<PathBuf> {
+    entries(base).nth(SKILLS_MAX).map(|entry| entry.path())
+}
+
+fn below(base: &Path) -> impl Iterator<Item = (PathBuf, PathBuf)> {
+    entries(base).take(SKILLS_MAX).filter_map(|entry| {
         let real = entry.path().canonicalize().ok()?;
         let file = real.join(SKILL_FILE).symlink_metadata().ok()?;
         file.is_file().then(|| (entry.path(), real))
@@ -151,5 +175,18 @@ mod tests {
             "tools/deploy/SKILL.md"
         );
         assert!(found.skipped[0].path.ends_with("stolen"));
+    }
+
+    #[test]
+    fn the_first_skill_beyond_the_limit_is_named() {
+        let place = tempfile::tempdir().unwrap();
+        let (home, project) = (place.path(), place.path().join("shop"));
+        for number in 0..SKILLS_MAX {
+            fs::create_dir_all(home.join(format!(".agents/skills/{number}"))).unwrap();
+        }
+        assert!(skills_beyond_limit(&project, Some(home)).is_empty());
+        let last = home.join(".claude/skills/last");
+        fs::create_dir_all(&last).unwrap();
+        assert_eq!(skills_beyond_limit(&project, Some(home))[0].0, last);
     }
 }

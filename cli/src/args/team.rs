@@ -130,9 +130,9 @@ pub(crate) enum WatchWhat {
     },
 }
 
-/// Show where your uncommitted changes conflict with those of your team's other sessions
+/// Show where your unmerged changes conflict with those of your team's other sessions
 ///
-/// Compares this working tree; with --session, the one that the session last worked in.
+/// Unmerged commits and uncommitted changes both count. Compares this working tree; with --session, the one that the session last worked in.
 #[derive(Debug, Args)]
 pub(crate) struct ShowConflicts {
     /// Also list functions that one working tree changes and another calls

@@ -72,7 +72,7 @@ pub(crate) struct CreateServer {
 
 /// Let this project's code reach a service or read a variable when it is checked
 ///
-/// A grant applies to this checkout, for verification, tests and commands. The cluster's policy can forbid it.
+/// A grant applies to this checkout and its worktrees, for verification, tests and commands. The cluster's policy can forbid it.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:

@@ -150,7 +150,7 @@ impl Chat {
                 "waiting for you".to_owned()
             }
             _ if self.shown_approval().is_some() => {
-                "send or clear (Ctrl-C) your text, then answer".to_owned()
+                "Enter sends this as your answer; Ctrl-C clears it".to_owned()
             }
             _ if self.conversation.is_scrolled() => "more below · Page Down".to_owned(),
             (Some(_), Some(_)) if self.facts.drives() => {

@@ -75,12 +75,18 @@ pub(super) fn run(invocation: &Invocation, args: Ask) -> Result<Exit, Error> {
 /// What a custom command stands for; any other text as it is.
 fn expanded(invocation: &Invocation, text: String) -> String {
     let prompt = text.strip_prefix('/').and_then(|line| {
-        crate::custom_commands::CustomCommands::find(
+        let (commands, skipped) = crate::custom_commands::CustomCommands::find(
             &invocation.workplace().ok()?.project.root,
             &invocation.environment,
-        )
-        .0
-        .expand(line)
+        );
+        let prompt = commands.expand(line);
+        // The command that was meant may be among them.
+        if prompt.is_none() {
+            for warning in &skipped {
+                invocation.output.warn(&crate::output::printable(warning));
+            }
+        }
+        prompt
     });
     prompt.unwrap_or(text)
 }

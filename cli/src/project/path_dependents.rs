@@ -9,7 +9,7 @@ use aiex_analysis::{MIX_FILE, read_mix_file};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Most directories beside the project that are looked at.
+/// Most Mix projects beside the project whose `mix.exs` is read.
 const NEIGHBOURS_MAX: usize = 200;
 /// Dependents that are named; the rest is counted.
 const NAMED_MAX: usize = 3;
@@ -24,7 +24,13 @@ struct Dependent {
 
 /// Warns of projects that use this one: what is renamed or moved here is not followed there.
 pub(crate) fn warn_of_dependents(root: &Path, home: Option<&Path>, output: &Output) {
-    let found = dependents(root);
+    let (found, unread) = dependents(root);
+    if unread > 0 {
+        output.warn(&format!(
+            "only {NEIGHBOURS_MAX} of the {} Mix projects beside this one were checked for a dependency on it",
+            NEIGHBOURS_MAX + unread
+        ));
+    }
     for dependent in found.iter().take(NAMED_MAX) {
         let place = dependent.directory.join(MIX_FILE);
         output.warn(&printable(&format!(
@@ -59,9 +65,9 @@ fn advice(root: &Path, above: &Path, home: Option<&Path>) -> String {
             common.display()
         ),
         (false, true) => format!(
-            "move it to {}, so that {} treats them as one project",
-            above.display(),
-            own.display()
+            "move {} to {} to treat them as one project",
+            own.display(),
+            common.display()
         ),
         _ => format!(
             "create an empty {} to treat them as one project",
@@ -70,22 +76,24 @@ fn advice(root: &Path, above: &Path, home: Option<&Path>) -> String {
     }
 }
 
-fn dependents(root: &Path) -> Vec<Dependent> {
+/// Also gives the number of projects beyond the limit.
+fn dependents(root: &Path) -> (Vec<Dependent>, usize) {
     let Some(entries) = root.parent().and_then(|above| fs::read_dir(above).ok()) else {
-        return Vec::new();
+        return (Vec::new(), 0);
     };
     // Links are not followed: `file_type` is that of the entry itself.
-    let directories = entries
+    let mut projects = entries
         .flatten()
         .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
         .map(|entry| entry.path())
-        .filter(|directory| directory != root);
-    let mut found: Vec<Dependent> = directories
+        .filter(|directory| directory != root && directory.join(MIX_FILE).exists());
+    let mut found: Vec<Dependent> = projects
+        .by_ref()
         .take(NEIGHBOURS_MAX)
         .filter_map(|directory| dependent(directory, root))
         .collect();
     found.sort();
-    found
+    (found, projects.count())
 }
 
 fn dependent(directory: PathBuf, root: &Path) -> Option<Dependent> {
@@ -132,11 +140,16 @@ mod tests {
         put("apart", "{:other, path: \"../other\"}");
         put("written", "# {:core, path: \"../core\"}\n");
         std::os::unix::fs::symlink(top.join("web"), top.join("linked")).expect("a link");
-        let found = dependents(&top.join("core"));
+        let (found, _) = dependents(&top.join("core"));
         let names: Vec<String> = found.iter().map(|it| name(&it.directory)).collect();
         assert_eq!(names, ["till", "web"]);
         assert_eq!(found[0].line, 3);
-        assert!(dependents(&top.join("web")).is_empty());
+        assert_eq!(dependents(&top.join("web")), (Vec::new(), 0));
+        for number in 0..NEIGHBOURS_MAX {
+            put(&format!("more{number}"), "");
+        }
+        fs::create_dir(top.join("no_project")).expect("a directory");
+        assert_eq!(dependents(&top.join("core")).1, 4);
     }
 
     #[test]
@@ -149,7 +162,9 @@ mod tests {
         assert!(advice(None).starts_with("create an empty "));
         assert!(advice(Some(&above)).starts_with("move them into a directory"));
         fs::write(root.join(PROJECT_FILE), "").expect("a file");
-        assert!(advice(None).starts_with("move it to "));
+        let (from, to) = (root.join(PROJECT_FILE), above.join(PROJECT_FILE));
+        let moved = format!("move {} to {} ", from.display(), to.display());
+        assert!(advice(None).starts_with(&moved));
         fs::write(above.join(PROJECT_FILE), "").expect("a file");
         assert!(advice(None).starts_with("remove "));
     }

@@ -113,6 +113,15 @@ fn what_is_too_large_is_named_as_lost() {
 }
 
 #[test]
+fn what_is_too_deep_is_named_as_lost() {
+    let project = project();
+    let deep = "d/".repeat(crate::scan::DEPTH_MAX) + "file";
+    project.write(&deep, "mine\n");
+    let overwritten = run(&project, &format!("rm {deep}"), &deep);
+    assert_eq!(overwritten.lost, paths(&deep));
+}
+
+#[test]
 fn a_log_that_went_on_is_no_conflict() {
     let project = project();
     run(&project, "echo one > tmp/log", "tmp/log");
