@@ -36,7 +36,7 @@ pub(super) fn erase(
         .unzip();
     let mut kept = match forks.as_deref() {
         None => {
-            "\nit may have forks: not all sessions could be listed; the role lead can list them"
+            "\nit may have forks: the search for them failed, or you lack the role lead, which lists all sessions"
                 .to_owned()
         }
         Some([]) => String::new(),
