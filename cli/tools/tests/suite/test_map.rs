@@ -294,10 +294,18 @@ fn a_file_that_needs_another_test_file_is_not_excused() {
             ("b", ":ok end; def wanted do 7"),
         ],
     );
+    // records both files, so that the next change leaves the second one out
+    change(&project, "lib/shop.ex", ":unused1", ":unused2");
+    let (verdict, _) = change(
+        &project,
+        "lib/shop.ex",
+        "do: @rate",
+        "do: Enum.sum([@rate])",
+    );
+    let detail = &verdict.steps.last().unwrap().detail;
+    assert!(detail.contains("needs a module of another"), "{verdict:?}");
     let (verdict, _) = change(&project, "lib/shop.ex", "@rate 7", "@rate 8");
     assert!(verdict.has_failed(), "{verdict:?}");
-    let detail = &verdict.failed_step().unwrap().detail;
-    assert!(detail.contains("needs a module of another"), "{detail}");
 }
 
 #[test]
