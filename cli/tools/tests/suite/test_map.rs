@@ -309,6 +309,22 @@ fn a_file_that_needs_another_test_file_is_not_excused() {
 }
 
 #[test]
+fn a_build_without_its_manifest_lends_no_old_module() {
+    let project = shop(None, &[("a", "assert Gone.here()")]);
+    project.put(
+        "lib/gone.ex",
+        "defmodule Gone do\n  def here, do: true\nend\n",
+    );
+    let (verdict, _) = change(&project, "lib/shop.ex", ":unused1", ":unused2");
+    assert!(!verdict.has_failed(), "{verdict:?}");
+    let project = project.reopened(Policy::default());
+    let build = project.outside("state/sandbox/build/test/lib/shop");
+    std::fs::remove_file(build.join(".mix/compile.elixir")).unwrap();
+    let (verdict, _) = change(&project, "lib/gone.ex", "Gone", "Renamed");
+    assert!(verdict.has_failed(), "{verdict:?}");
+}
+
+#[test]
 fn state_that_one_file_leaves_for_the_next_counts_if_the_change_brought_it() {
     for (refused, holds) in [("[8]", false), ("[7, 8]", true)] {
         let reads = format!("refute Application.get_env(:shop, :rate) in {refused}");

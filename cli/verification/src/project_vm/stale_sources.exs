@@ -91,6 +91,7 @@ defmodule Aiex.StaleSources do
 
   defp mark(app, root, since) do
     path = manifest(app)
+    unless File.exists?(path), do: remove_modules(app)
 
     with {:ok, manifest} <- Aiex.Manifest.read(path),
          [_ | _] = stale <-
@@ -99,6 +100,16 @@ defmodule Aiex.StaleSources do
       File.write!(path, :erlang.term_to_binary(Aiex.Manifest.invalidate(manifest, stale)))
       File.touch!(path, compiled)
     end
+  end
+
+  # Without a manifest, as after a compile by another Elixir, Mix would compile against the old modules, and keep deleted ones.
+  defp remove_modules(app) do
+    ebin = Path.join([Mix.Project.build_path(), "lib", "#{app}", "ebin"])
+
+    # a link leads into the sources of a dependency
+    with {:ok, %{type: :directory}} <- File.lstat(ebin),
+         {:ok, names} <- File.ls(ebin),
+         do: for("Elixir." <> _ = name <- names, do: File.rm(Path.join(ebin, name)))
   end
 
   defp stale?(source, root, since) do
