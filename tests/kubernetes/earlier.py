@@ -48,7 +48,7 @@ def write_chart() -> None:
     """0.1.0 had no chart: it gets this one without the settings that came later, and founds when it has nobody to join."""
     shutil.copytree(ROOT / "helm", CHART, ignore=shutil.ignore_patterns("values.schema.json"))
     for name, pattern, replacement in [
-        ("statefulset", r".*(CLIENT_ADVERTISE|FOUNDER|MASTER_KEY|FIRST_TOKEN).*\n", ""),
+        ("statefulset", r".*(CLIENT_ADVERTISE|FOUNDER|MASTER_KEY|FIRST_TOKEN|CLUSTER__REPLICAS).*\n", ""),
         ("statefulset", r"args: \[", "args: [--bootstrap-token-file, /data/first-token, "),
         ("configmap", r"(?s)members: (.*)", r'members: {{ if eq (int .Values.replicas) 1 }}"[]"{{ else }}\1{{ end }}'),
     ]:
