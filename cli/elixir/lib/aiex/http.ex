@@ -110,7 +110,8 @@ defmodule Aiex.Http do
     {:ok, _} = Application.ensure_all_started(:inets)
     {:ok, _} = Application.ensure_all_started(:ssl)
     request = {to_charlist(address <> @path), headers(), ~c"application/json", question}
-    http = [connect_timeout: @connect_ms] ++ tls(address)
+    # httpc would repeat the token and the sources to any host that a redirect names.
+    http = [connect_timeout: @connect_ms, autoredirect: false] ++ tls(address)
 
     {:ok, id} =
       :httpc.request(:post, request, http, sync: false, stream: :self, body_format: :binary)
