@@ -43,6 +43,7 @@ mod silent_nodes;
 mod startup;
 mod table_change;
 mod tasks;
+mod unheard_nodes;
 
 pub use aiex_consensus::{
     ClientChannel, ClientRoutes, IN_FLIGHT_BYTES, MAX_ENTRY_BYTES, NodeCertificates, PeerSecurity,
@@ -50,7 +51,7 @@ pub use aiex_consensus::{
 };
 pub use aiex_placement::{
     Liveness, NodeEntry, NodeFacts, NodeId, NodeState, PlacementTable, Quorum, REPLICA_COUNTS,
-    ShardEntry, ShardId, shard_count, slot_of,
+    REPLICAS, ShardEntry, ShardId, shard_count, slot_of,
 };
 pub use aiex_quota::{IsolationPolicy, Limit, LimitKind, LimitUsage, Rate};
 pub use aiex_storage::{BlobHash, Error as StorageError, MAX_BLOB_BYTES, RocksDbLimits};

@@ -26,6 +26,7 @@ use crate::{
     report::{GroupReport, NodeReport},
     shard_queries::QueryHandler,
     silent_nodes::SilentNodes,
+    unheard_nodes::UnheardNodes,
 };
 
 /// This node's connections to the others.
@@ -45,6 +46,7 @@ pub(crate) struct LocalNode {
     pub(crate) views: RemoteReads,
     pub(crate) remote_leaders: RemoteLeaders,
     pub(crate) silent_nodes: SilentNodes,
+    pub(crate) unheard_nodes: UnheardNodes,
     pub(crate) queries: OnceLock<QueryHandler>,
     /// Held while a replica is made its shard's only member.
     pub(crate) restoring: tokio::sync::Mutex<()>,
@@ -77,6 +79,7 @@ impl LocalNode {
             metadata,
             remote_leaders: RemoteLeaders::default(),
             silent_nodes: SilentNodes::default(),
+            unheard_nodes: UnheardNodes::default(),
             queries: OnceLock::new(),
             restoring: tokio::sync::Mutex::default(),
             peers,

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use aiex_membership::MemberState;
+use aiex_membership::{MemberState, Timing};
 use aiex_placement::{
     Liveness, NodeId, NodeState, Observations, RebalancePolicy, ShardId, ShardReport,
     next_placement,
@@ -214,10 +214,11 @@ impl LocalNode {
                 liveness.insert(member.node, state);
             }
         }
-        // A node that gossip has not seen since this node runs counts as dead for that long.
-        let for_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
+        let dead_after = self.stretched(Timing::default().dead_after);
         for node in self.table().nodes() {
-            liveness.entry(node.id).or_insert(Liveness::Dead { for_ms });
+            // Also for a node that gossip knows: when gossip forgets a dead one, its silence must not begin again.
+            let unheard = self.unheard_nodes.liveness(node.id, now, dead_after);
+            liveness.entry(node.id).or_insert(unheard);
         }
         liveness
     }

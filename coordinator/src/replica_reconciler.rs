@@ -1,13 +1,18 @@
 //! Reconciles this node's replicas with the placement table: starts those that are missing, and removes those that have left
 //! their shard for good. Level-triggered, so that it does not matter what an earlier run did. Ends when the node stops.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use aiex_placement::{PlacementTable, ShardId};
 use aiex_storage::{BlobStore, GroupId};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::{
+    Error,
     local_node::LocalNode,
     peer_protocol::{PeerRequest, PeerResponse},
     routing::RESPONSE_TIMEOUT,
@@ -23,6 +28,8 @@ pub(crate) struct ReplicaReconciler {
     local: Arc<LocalNode>,
     /// Replicas that the table no longer names, and since when.
     unwanted: BTreeMap<ShardId, Instant>,
+    /// Shards that the table does not name and of which the disk has nothing, so that it is not asked every second.
+    absent: BTreeSet<ShardId>,
 }
 
 impl ReplicaReconciler {
@@ -30,6 +37,7 @@ impl ReplicaReconciler {
         Self {
             local,
             unwanted: BTreeMap::new(),
+            absent: BTreeSet::new(),
         }
     }
 
@@ -69,8 +77,9 @@ impl ReplicaReconciler {
             entry.is_some_and(|e| e.replicas.contains(&me) || e.holders.contains(&me))
         };
         self.unwanted.retain(|shard, _| !is_named(*shard));
-        for (shard, _) in self.local.shards() {
-            if is_named(shard) {
+        self.absent.retain(|shard| !is_named(*shard));
+        for (shard, _) in table.shards() {
+            if is_named(shard) || !self.has_replica(shard).await {
                 continue;
             }
             let since = *self.unwanted.entry(shard).or_insert_with(Instant::now);
@@ -80,17 +89,7 @@ impl ReplicaReconciler {
             if !self.has_left(table, shard).await {
                 continue;
             }
-            let Some(group) = self.local.remove_shard(shard) else {
-                continue;
-            };
-            self.local.blob_status.set_has_all(shard, false);
-            let erased = async {
-                group.shutdown().await?;
-                group.erase().await?;
-                let blobs = move |store: &BlobStore| store.remove_all(GroupId(shard.0));
-                self.local.on_disk(blobs).await
-            };
-            match erased.await {
+            match self.erase(shard).await {
                 Ok(()) => {
                     tracing::info!(%shard, "removed the local replica of a shard that moved off this node");
                 }
@@ -100,6 +99,47 @@ impl ReplicaReconciler {
             }
             self.unwanted.remove(&shard);
         }
+    }
+
+    /// Also counts any part that is only on disk: a start skips the replicas that the table no longer names, and an erasure
+    /// may have failed or been interrupted between log, state and blobs.
+    async fn has_replica(&mut self, shard: ShardId) -> bool {
+        if self.local.shard(shard).is_some() {
+            self.absent.remove(&shard);
+            return true;
+        }
+        if self.absent.contains(&shard) {
+            return false;
+        }
+        let (stores, group) = (&self.local.group_factory, GroupId(shard.0));
+        if stores.log.bounds(group).last.is_some() {
+            return true;
+        }
+        let state = Arc::clone(&stores.state);
+        let look = move |blobs: &BlobStore| match blobs.contains(group) {
+            Ok(false) => Ok(state.contains(group)),
+            found => found,
+        };
+        // If the disk fails, the erasure reports it.
+        let is_stored = self.local.on_disk(look).await.unwrap_or(true);
+        if !is_stored {
+            self.absent.insert(shard);
+        }
+        is_stored
+    }
+
+    async fn erase(&self, shard: ShardId) -> Result<(), Error> {
+        let group = match self.local.shard(shard) {
+            Some(group) => group,
+            // Only a group can erase its stores.
+            None => self.local.start_shard(shard, None).await?,
+        };
+        self.local.remove_shard(shard);
+        self.local.blob_status.set_has_all(shard, false);
+        group.shutdown().await?;
+        group.erase().await?;
+        let blobs = move |store: &BlobStore| store.remove_all(GroupId(shard.0));
+        self.local.on_disk(blobs).await
     }
 
     /// Returns true if the leader of `shard` confirms that this node is no member of it: a move may have been cancelled.

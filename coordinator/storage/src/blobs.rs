@@ -304,6 +304,15 @@ impl BlobStore {
         })
     }
 
+    /// Returns true if there is anything of `group` for [`BlobStore::remove_all`] to remove.
+    ///
+    /// # Errors
+    /// [`Error::Io`] when the disk fails.
+    pub fn contains(&self, group: GroupId) -> Result<bool, Error> {
+        let directory = self.group_directory(group);
+        fs::exists(&directory).map_err(|e| Error::from_io(&directory, &e))
+    }
+
     /// Removes every blob of `group`, as a whole.
     ///
     /// # Errors

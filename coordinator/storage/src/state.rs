@@ -142,6 +142,9 @@ pub trait StateStore: Send + Sync + 'static {
     /// [`Error::DiskFull`] or [`Error::Io`], also when `generation` is not there: the old one still counts.
     fn adopt(&self, group: GroupId, generation: u32) -> Result<(), Error>;
 
+    /// Returns true if the generation of `group` that counts is there, without making it.
+    fn contains(&self, group: GroupId) -> bool;
+
     /// Opens a generation of `group`, making it when it is not there.
     ///
     /// # Errors

@@ -92,6 +92,8 @@ fn simulate(seed: u64) {
         "draining_candidate" => scenarios::draining_candidate(&mut world),
         "shrink_beside_silence" => scenarios::shrink_beside_silence(&mut world),
         "owner_without_replica" => scenarios::owner_without_replica(&mut world),
+        "restart_after_move" => scenarios::restart_after_move(&mut world),
+        "interrupted_erasure" => scenarios::interrupted_erasure(&mut world),
         "failover" => scenarios::failover(&mut world),
         other => panic!("there is no scenario {other}"),
     };
@@ -177,6 +179,16 @@ fn a_group_does_not_shrink_onto_a_silent_node() {
 #[test]
 fn a_node_without_a_replica_finds_a_new_leader() {
     play_seeds(scenario_seeds(), Some("owner_without_replica"));
+}
+
+#[test]
+fn a_replica_that_moved_is_erased_after_a_restart() {
+    play_seeds(scenario_seeds(), Some("restart_after_move"));
+}
+
+#[test]
+fn an_interrupted_erasure_is_finished_after_a_restart() {
+    play_seeds(scenario_seeds(), Some("interrupted_erasure"));
 }
 
 /// A scenario has few ways to go, so it gets one seed for each hundred of the storm.

@@ -11,7 +11,7 @@ use aiex_coordinator::{
 };
 use aiex_membership::SystemClock;
 use aiex_storage::{
-    GroupId, StateStore,
+    BlobStore, GroupId, LogStore, StateStore,
     log::{DiskFault, LogConfig, SimDisk, SimLog},
     state::{KeyValue, SimState},
 };
@@ -260,6 +260,34 @@ impl Node {
         if let Some(process) = &self.process {
             drop(process.life.runtime.spawn(work));
         }
+    }
+
+    /// Returns true if the running process has log entries of `group`.
+    pub(crate) fn has_log(&self, group: GroupId) -> bool {
+        let process = self.process.as_ref().expect("a running node");
+        process.log.bounds(group).last.is_some()
+    }
+
+    /// Returns true if the disk has state or blobs of `group`.
+    pub(crate) fn has_data(&self, group: GroupId) -> bool {
+        let blobs = self.files.path().join("blobs").join(group.to_string());
+        self.state.contains(group) || blobs.exists()
+    }
+
+    /// Leaves the state of `group` on the disk of a stopped node, as an erasure does that ends after the log.
+    pub(crate) fn leave_state(&self, group: GroupId) {
+        let replica = self
+            .state
+            .replica(group, self.state.current(group))
+            .unwrap();
+        replica.write(&[], b"left").unwrap();
+        replica.flush().unwrap();
+    }
+
+    /// Leaves a blob of `group` on the disk of a stopped node, as an erasure does that ends after the state.
+    pub(crate) fn leave_blob(&self, group: GroupId) {
+        let blobs = BlobStore::open(&self.files.path().join("blobs")).unwrap();
+        blobs.put(group, b"a value").unwrap();
     }
 
     /// Returns everything that the machine of `group` has written here.

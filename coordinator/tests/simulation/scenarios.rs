@@ -4,12 +4,14 @@
 use std::collections::BTreeSet;
 
 use aiex_coordinator::{Handle, Owner};
+use aiex_storage::GroupId;
 use tokio::sync::oneshot;
 
 use crate::{
     REST_MS,
     clients::BOOKS,
     network::Weather,
+    node::Node,
     notes::{self, Book},
     seeded_clock_and_random::now_ms,
     simulator::World,
@@ -176,6 +178,60 @@ pub(crate) fn owner_without_replica(world: &mut World) -> String {
         .expect("a member");
     assert_eq!(owner(world, outsider), Owner::There(leader));
     format!("{leader} was found in the place of {preferred}")
+}
+
+/// A node restarts right after a shard has moved off it, and still erases its replica.
+pub(crate) fn restart_after_move(world: &mut World) -> String {
+    world.add_node();
+    world.until(REST_MS, "a replica has moved", |world| {
+        moved_replica(world).is_some()
+    });
+    let (index, group) = moved_replica(world).expect("a move");
+    world.nodes[index].stop();
+    world.until(REST_MS, "the node has stopped", |world| {
+        world.nodes[index].is_down()
+    });
+    world.start(index);
+    assert!(world.nodes[index].has_log(group), "erased before the stop");
+    let erased = world.until(REST_MS, "the replica is erased", |world| {
+        !world.nodes[index].has_log(group)
+    });
+    format!("the replica was erased {erased} ms after the restart")
+}
+
+/// A node finishes an erasure that its last process left half done.
+pub(crate) fn interrupted_erasure(world: &mut World) -> String {
+    world.add_node();
+    world.until(REST_MS, "a replica has moved", |world| {
+        moved_replica(world).is_some()
+    });
+    let (index, group) = moved_replica(world).expect("a move");
+    let is_erased = |world: &World| !world.nodes[index].has_data(group);
+    world.until(REST_MS, "the replica is erased", is_erased);
+    let leftovers: [fn(&Node, GroupId); 2] = [Node::leave_state, Node::leave_blob];
+    for leave in leftovers {
+        world.nodes[index].stop();
+        world.until(REST_MS, "the node has stopped", |world| {
+            world.nodes[index].is_down()
+        });
+        leave(&world.nodes[index], group);
+        world.start(index);
+        assert!(!is_erased(world) && !world.nodes[index].has_log(group));
+        world.until(REST_MS, "the leftover is erased", is_erased);
+    }
+    "state and blobs were erased without a log".to_owned()
+}
+
+/// Finds one of the first three nodes, and a shard that its own table no longer gives it.
+fn moved_replica(world: &World) -> Option<(usize, GroupId)> {
+    (0..3).find_map(|index| {
+        let handle = world.nodes[index].handle()?;
+        let (table, id) = (handle.table(), handle.node_id());
+        let (shard, _) = table
+            .shards()
+            .find(|(_, entry)| !entry.replicas.contains(&id) && !entry.holders.contains(&id))?;
+        Some((index, GroupId(shard.0)))
+    })
 }
 
 /// After a storm, every node gives every book whole.

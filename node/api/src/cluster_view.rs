@@ -5,7 +5,7 @@
 
 use aiex_coordinator::{
     ClusterStatus, GroupReport, Liveness, NodeEntry, NodeId, NodeReport, NodeState, Quorum,
-    ShardEntry, ShardId,
+    REPLICAS, ShardEntry, ShardId,
 };
 use aiex_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
@@ -143,6 +143,12 @@ impl ClusterView {
         Quorum::of(voters, |node| self.report(node).is_some())
     }
 
+    /// What every shard should have. The table names only the next move, and none while no disk has room for it.
+    fn replicas_min(&self) -> usize {
+        let staying = self.members().filter(|node| node.state == NodeState::Up);
+        staying.count().min(REPLICAS)
+    }
+
     fn shard_to_wire(&self, shard: ShardId, entry: &ShardEntry) -> v1::ShardStatus {
         let replicas: Vec<(NodeId, &GroupReport)> = self.replicas(shard).collect();
         // a leader that was replaced may not know it yet
@@ -197,7 +203,7 @@ impl ClusterView {
             lag: voting.iter().map(behind).max().unwrap_or_default(),
             moving_from: names(group.voters.difference(&wanted)),
             moving_to: names(wanted.difference(&group.voters)),
-            under_replicated: voting.len() < wanted.len(),
+            under_replicated: voting.len() < wanted.len().max(self.replicas_min()),
             wanted: names(&wanted),
         }
     }

@@ -141,6 +141,11 @@ impl StateStore for RocksState {
         self.generations().current(group)
     }
 
+    fn contains(&self, group: GroupId) -> bool {
+        let generations = self.generations();
+        generations.contains(group, generations.current(group))
+    }
+
     fn adopt(&self, group: GroupId, generation: u32) -> Result<(), Error> {
         self.handle(group, generation).flush()?;
         let mut generations = self.generations();

@@ -97,6 +97,11 @@ impl StateStore for SimState {
         self.lock().current(group)
     }
 
+    fn contains(&self, group: GroupId) -> bool {
+        let inner = self.lock();
+        inner.replicas.contains_key(&(group, inner.current(group)))
+    }
+
     fn adopt(&self, group: GroupId, generation: u32) -> Result<(), Error> {
         self.handle(group, generation).flush()?;
         let mut inner = self.lock();

@@ -119,7 +119,9 @@ fn replicas_are_apart_and_can_be_removed() {
             (other.get(b"a").unwrap(), next.get(b"a").unwrap()),
             (None, None)
         );
+        assert!(store.contains(G));
         store.remove(G, 0).unwrap();
+        assert!(!store.contains(G));
         assert!(one.get(b"a").is_err(), "a removed replica answers by name");
         store.remove(G, 0).unwrap();
         assert_eq!(

@@ -12,6 +12,10 @@ fn ids(nodes: &[u64]) -> BTreeSet<NodeId> {
 }
 
 fn table() -> PlacementTable {
+    table_with_shards_on(&ALL)
+}
+
+fn table_with_shards_on(holders: &[u64]) -> PlacementTable {
     let nodes = ALL.map(|id| NodeEntry {
         id: NodeId(id),
         instance: [id as u8; 16],
@@ -21,7 +25,7 @@ fn table() -> PlacementTable {
     let plan: Vec<Assignment> = (0..2)
         .map(|shard| Assignment {
             shard: ShardId(shard),
-            replicas: ALL.map(NodeId).to_vec(),
+            replicas: holders.iter().copied().map(NodeId).collect(),
             preferred_leader: None,
         })
         .collect();
@@ -131,6 +135,22 @@ fn moves_show_where_from_and_where_to() {
     assert_eq!(shard.moving_to, ["n3"]);
     assert_eq!(shard.learners, ["n3"]);
     assert!(shard.moving_from.is_empty() && shard.under_replicated);
+}
+
+#[test]
+fn a_shard_that_waits_for_its_next_copy_is_under_replicated() {
+    let mut view = view(table_with_shards_on(&[1, 2]), &ALL);
+    for report in &mut view.status.reports {
+        for (_, group) in &mut report.shards {
+            group.voters = ids(&[1, 2]);
+        }
+    }
+    let reasons = view.cluster().reasons;
+    assert_eq!(reasons, ["2 shards have too few live replicas"]);
+
+    // two nodes cannot hold a third copy
+    view.status.table = Arc::new(view.status.table.leaving(NodeId(3)).unwrap());
+    assert_eq!(view.cluster().health, "healthy");
 }
 
 #[test]
