@@ -61,8 +61,17 @@ fn a_money_budget_reserves_for_a_field_or_refuses_it() -> Result<()> {
     ensure!(ask(json!({"n": 3, "max_tokens": 30_000}))?.status == 429);
 
     let sent_limit = || {
-        ensure!(ask(json!({}))?.status == 200);
-        Ok(world.provider.requests().pop().unwrap_or_default()["max_completion_tokens"].take())
+        let answer = ask(json!({}))?;
+        ensure!(answer.status == 200);
+        let sent =
+            world.provider.requests().pop().unwrap_or_default()["max_completion_tokens"].take();
+        let told = answer.headers.lines().find_map(|line| {
+            line.strip_prefix("aiex-output-limit: ")?
+                .parse::<u64>()
+                .ok()
+        });
+        ensure!(told == sent.as_u64(), "{sent} was sent: {answer:?}");
+        Ok(sent)
     };
     ensure!(sent_limit()?.as_u64().is_some_and(|it| it <= 16_384));
     world.aiex_says("create budget money 900 --per month", "(was $2.00)")?;

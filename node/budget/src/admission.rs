@@ -22,8 +22,8 @@ use crate::{
 const PATIENCE: Duration = Duration::from_secs(3);
 /// The same while a lower output limit is still to be tried.
 const SHORT_PATIENCE: Duration = Duration::from_secs(1);
-/// What budgets of tokens reserve for an answer without a limit.
-const USUAL_OUTPUT_TOKENS: u64 = 4_096;
+/// The budgets of which a shorter answer needs less.
+const OF_OUTPUT: [Measure; 2] = [Measure::Money, Measure::OutputTokens];
 
 /// What is set aside for one attempt. Dropped before it is settled, the attempt was never sent.
 struct Admission {
@@ -133,23 +133,12 @@ impl Budgets {
         names: &[(Vec<u8>, Name)],
         quote: &Quote,
     ) -> Result<(Reserved, Option<u64>), aiex_llm::Error> {
-        let mut limits = Vec::new();
-        let is_open = quote.gap().is_some() || intent.output_tokens_max.is_none();
-        if is_open
-            && !quote.is_free()
-            && let Some((left, name)) = self.least_money_left(names).await
-        {
-            if let Some(gap) = quote.gap() {
-                return Err(unpriced::refused_gap(name, &intent.target, &gap));
-            }
-            limits = quote.output_limits(left);
-        }
-        let answer = intent.output_tokens_max.unwrap_or(USUAL_OUTPUT_TOKENS);
+        let mut limits = self.output_limits(intent, names, quote).await?;
         let wanted = |limit| {
             let most = Figures {
                 calls: 1,
                 input_tokens: intent.input_tokens,
-                output_tokens: answer.saturating_mul(intent.cost_factors.answers()),
+                output_tokens: quote.most_output_tokens(limit),
                 micro_usd: quote.most(limit),
                 ..Figures::default()
             };
@@ -161,7 +150,9 @@ impl Budgets {
             match quota.reserve(&wanted(limit), SHORT_PATIENCE).await {
                 Ok(reserved) => return Ok((reserved, limit)),
                 Err(aiex_coordinator::Error::LimitReached { key, .. })
-                    if key.starts_with(Measure::Money.name().as_bytes()) => {}
+                    if OF_OUTPUT
+                        .iter()
+                        .any(|measure| key.starts_with(measure.name().as_bytes())) => {}
                 // a shorter answer would not help
                 Err(_) => {
                     return self
@@ -177,6 +168,34 @@ impl Budgets {
         ))
     }
 
+    /// Returns the output limits to try; none when the request has its own, or no budget counts its output.
+    /// Refuses a request whose cost a money budget cannot bound.
+    async fn output_limits(
+        &self,
+        intent: &Intent,
+        names: &[(Vec<u8>, Name)],
+        quote: &Quote,
+    ) -> Result<Vec<Option<u64>>, aiex_llm::Error> {
+        let is_unlimited = intent.output_tokens_max.is_none();
+        let (mut money, mut tokens) = (None, None);
+        if (is_unlimited || quote.gap().is_some()) && !quote.is_free() {
+            money = self.least_left(Measure::Money, names).await;
+        }
+        if let Some((_, name)) = money
+            && let Some(gap) = quote.gap()
+        {
+            return Err(unpriced::refused_gap(name, &intent.target, &gap));
+        }
+        if is_unlimited {
+            tokens = self.least_left(Measure::OutputTokens, names).await;
+        }
+        if money.is_none() && tokens.is_none() {
+            return Ok(Vec::new());
+        }
+        let [money, tokens] = [money, tokens].map(|least| least.map_or(u64::MAX, |(left, _)| left));
+        Ok(quote.output_limits(money, tokens))
+    }
+
     async fn reserve_or_refuse(
         &self,
         wanted: &[(Vec<u8>, u64)],
@@ -188,11 +207,15 @@ impl Budgets {
         }
     }
 
-    /// Returns the money budget that has least left as far as this node knows, with that amount.
-    async fn least_money_left<'a>(&self, names: &'a [(Vec<u8>, Name)]) -> Option<(u64, &'a Name)> {
+    /// Returns the budget of a measure that has least left as far as this node knows, with that amount.
+    async fn least_left<'a>(
+        &self,
+        measure: Measure,
+        names: &'a [(Vec<u8>, Name)],
+    ) -> Option<(u64, &'a Name)> {
         let mut left = Vec::new();
         for (key, name) in names {
-            if name.measure() != Measure::Money {
+            if name.measure() != measure {
                 continue;
             }
             match self.inner.cluster.quota().usage_local(key).await {
@@ -245,7 +268,7 @@ impl Reservation for Admission {
         let Some((reserved, entry)) = self.held.take() else {
             return;
         };
-        // The client sees that the answer was cut, but not who set the limit.
+        // The client is told in a header, which few tools show.
         if let Some(limit) = self.output_limit
             && bill.usage.output >= limit
         {
@@ -253,7 +276,7 @@ impl Reservation for Admission {
                 user = entry.row.user,
                 model = entry.row.model,
                 output_tokens_max = limit,
-                "an answer reached the output limit that a money budget added to its request; set a limit in the request, or raise the budget"
+                "an answer reached the output limit that a budget added to its request; set a limit in the request, or raise the budget"
             );
         }
         let mut figures = Figures::default();

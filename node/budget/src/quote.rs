@@ -13,7 +13,7 @@ const OUTPUT_TOKENS_MAX: u64 = 128_000;
 const WINDOW_TOKENS: u64 = 1_050_000;
 /// Reserved for the summary of a compaction, which the output limit does not cover.
 const SUMMARY_TOKENS: u64 = 16_384;
-/// Output limits for a request without one when money is short. Nearly every model accepts them.
+/// Output limits for a request without one when a budget is short. Nearly every model accepts them.
 const LOWER_LIMITS: [u64; 2] = [16_384, 4_096];
 /// Such a request leaves room for so many like it.
 const PARALLEL_CALLS: u64 = 4;
@@ -71,31 +71,45 @@ impl Quote {
             .map(PriceGap::Tier)
     }
 
-    /// Returns the output limits to try in turn for a request without one, given what the tightest budget has left.
-    /// `None` leaves the request as it is.
-    pub(crate) fn output_limits(&self, left_micro_usd: u64) -> Vec<Option<u64>> {
+    /// Returns the output limits to try in turn for a request without one, given what the tightest budgets of money and of
+    /// output tokens have left. `None` leaves the request as it is.
+    pub(crate) fn output_limits(&self, left_micro_usd: u64, left_tokens: u64) -> Vec<Option<u64>> {
         let lower = LOWER_LIMITS
             .into_iter()
             .filter(|it| *it < self.output_tokens);
         let mut limits: Vec<_> = std::iter::once(None).chain(lower.map(Some)).collect();
-        let fits = |limit: &Option<u64>| self.most(*limit) <= left_micro_usd / PARALLEL_CALLS;
+        let fits = |limit: &Option<u64>| {
+            self.most(*limit) <= left_micro_usd / PARALLEL_CALLS
+                && self.most_output_tokens(*limit) <= left_tokens / PARALLEL_CALLS
+        };
         limits.split_off(limits.iter().position(fits).unwrap_or(limits.len() - 1))
+    }
+
+    /// Returns the most output that the attempt can be billed for.
+    pub(crate) fn most_output_tokens(&self, output_limit: Option<u64>) -> u64 {
+        let factors = &self.factors;
+        let summary = if factors.may_compact {
+            SUMMARY_TOKENS
+        } else {
+            0
+        };
+        output_limit
+            .unwrap_or(self.output_tokens)
+            .saturating_add(factors.predicted_tokens)
+            .saturating_mul(factors.answers())
+            .saturating_add(summary)
     }
 
     /// Returns the most that the attempt can cost, in millionths of a dollar, if its input is no larger than estimated.
     pub(crate) fn most(&self, output_limit: Option<u64>) -> u64 {
         let factors = &self.factors;
-        let answer = output_limit
-            .unwrap_or(self.output_tokens)
-            .saturating_add(factors.predicted_tokens);
         let mut usage = Usage {
             input: self.prompt_tokens,
-            output: answer.saturating_mul(factors.answers()),
+            output: self.most_output_tokens(output_limit),
             ..Usage::default()
         };
         if factors.may_compact {
             usage.input = usage.input.saturating_mul(2);
-            usage.output = usage.output.saturating_add(SUMMARY_TOKENS);
         }
         // a provider may serve a cheaper tier as the standard one
         let factor = product(

@@ -17,6 +17,8 @@ pub struct ClientAnswer {
     /// The `provider/model` that answers.
     pub target: String,
     pub body: ClientBody,
+    /// The output limit that a budget put into a request without one.
+    pub added_output_limit: Option<u64>,
 }
 
 /// The bytes for the client, at once or as they come.
@@ -75,7 +77,11 @@ pub(crate) async fn answer(
             ClientStep::Said(events) => whole(call, events).map_err(translate::error)?,
         }
     };
-    Ok(ClientAnswer { target, body })
+    Ok(ClientAnswer {
+        target,
+        body,
+        added_output_limit: None,
+    })
 }
 
 /// The same steps, until `ended` resolves: its error is then the last one.

@@ -290,16 +290,16 @@ impl Gateway {
         }
         let (targets, meters) = self.targets_for(&request.model, &request.payer)?;
         if targets.len() < 2 {
-            let (_, answer) = attempt::run(&self.inner, &meters, targets, &request).await?;
-            return Ok(answer);
+            let answer = attempt::run(&self.inner, &meters, targets, &request).await?;
+            return Ok(answer.steps);
         }
         let first = targets[0].name.clone();
         let (conversation, affinity) = (ConversationKey::of(&request), &self.inner.affinity);
         let targets = affinity.order(conversation, targets, self.inner.clock.now_ms());
-        let (target, answer) = attempt::run(&self.inner, &meters, targets, &request).await?;
+        let answer = attempt::run(&self.inner, &meters, targets, &request).await?;
         let now_ms = self.inner.clock.now_ms();
-        affinity.answered(conversation, &first, &target.name, now_ms);
-        Ok(answer)
+        affinity.answered(conversation, &first, &answer.target.name, now_ms);
+        Ok(answer.steps)
     }
 
     /// Passes on what somebody's own tool asks, and answers in its dialect: untouched where the provider speaks
@@ -326,12 +326,16 @@ impl Gateway {
     ) -> Result<ClientAnswer, Error> {
         let (targets, meters) = self.targets_for(call.model(), &call.payer)?;
         let asked = attempt::run(&self.inner, &meters, targets, &call);
-        let ((target, steps), ended) = match future::select(pin!(asked), ended).await {
+        let (committed, ended) = match future::select(pin!(asked), ended).await {
             Either::Left((answered, ended)) => (answered?, ended),
             Either::Right((error, _)) => return Err(error.billed()),
         };
-        let steps = client_answer::broken_off(steps, ended);
-        client_answer::answer(&call, target.name.clone(), steps).await
+        let steps = client_answer::broken_off(committed.steps, ended);
+        let answer = client_answer::answer(&call, committed.target.name.clone(), steps).await?;
+        Ok(ClientAnswer {
+            added_output_limit: committed.added_output_limit,
+            ..answer
+        })
     }
 
     /// Gives the vectors of somebody's texts, from the first target of the route that has embeddings.
@@ -340,14 +344,14 @@ impl Gateway {
     /// As [`Self::pass`].
     pub async fn embed(&self, call: &EmbeddingCall) -> Result<EmbeddingAnswer, Error> {
         let (targets, meters) = self.targets_for(&call.model, &call.payer)?;
-        let (_, mut steps) = attempt::run(&self.inner, &meters, targets, call).await?;
+        let mut answer = attempt::run(&self.inner, &meters, targets, call).await?;
         let none = || {
             Error::new(
                 ErrorKind::Cut,
                 "the provider's response ended before any output",
             )
         };
-        steps.next().await.ok_or_else(none)?
+        answer.steps.next().await.ok_or_else(none)?
     }
 
     /// Counts the tokens that the first target of the route would read of a call: exactly where its provider does

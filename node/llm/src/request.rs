@@ -33,7 +33,7 @@ pub struct ModelRequest {
     pub payer: Payer,
     /// An estimate of what the model has to read.
     pub prompt_tokens: u64,
-    /// See [`Self::has_long_cache`].
+    /// Asks to keep the prompt cached for an hour, where the model has that choice.
     pub wants_long_cache: bool,
 }
 

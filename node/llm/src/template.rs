@@ -143,7 +143,7 @@ impl Templates {
     ///
     /// # Errors
     /// [`ErrorKind::Template`] for an unknown name, an undefined variable, no fuel left, or a
-    /// result over [`RENDERED_BYTES_MAX`].
+    /// result over 1 MiB.
     pub fn render<C: Serialize>(&self, name: &str, context: &C) -> Result<String, Error> {
         let environment = self.environment.read();
         let environment = Arc::clone(&environment.unwrap_or_else(PoisonError::into_inner));

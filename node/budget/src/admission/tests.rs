@@ -166,6 +166,34 @@ async fn an_attempt_is_paid_from_every_budget_that_binds_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_budget_of_output_tokens_caps_a_request_without_a_limit() {
+    let dir = tempfile::tempdir().unwrap();
+    let started = Coordinator::start(Config::new(dir.path()), Arc::new(Nothing)).await;
+    let (cluster, coordinator) = started.unwrap();
+    let clock = Arc::new(|| 20_000 * DAY_MS);
+    let budgets = Budgets::open(cluster, clock, &dir.path().join("calls")).unwrap();
+    for (user, amount, expected) in [
+        ("ana", 10_000, Some(4_096)),
+        ("ben", 100_000, Some(16_384)),
+        ("cem", 1_000_000, None),
+    ] {
+        let name: Name = format!("output-tokens/day/user:{user}").parse().unwrap();
+        budgets.set(&name, amount, None).await.unwrap();
+        let intent = Intent {
+            output_tokens_max: None,
+            ..asking(user, 0)
+        };
+        // a slow ledger makes the node try a lower limit
+        until(async || {
+            let admission = budgets.reserve(intent.clone()).await;
+            admission.is_ok_and(|admission| admission.output_limit() == expected)
+        })
+        .await;
+    }
+    coordinator.shutdown().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sign_on_changes_only_the_teams_that_it_manages() {
     let dir = tempfile::tempdir().unwrap();
     let started = Coordinator::start(Config::new(dir.path()), Arc::new(Nothing)).await;

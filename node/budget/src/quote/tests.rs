@@ -59,7 +59,7 @@ fn no_field_passes_a_reservation_and_usage_is_the_bill_or_an_estimate() {
             ..Intent::default()
         };
         let quote = Quote::new(Arc::new(price(&mut dice)), &intent);
-        let limit = quote.output_limits(1 << (16 + dice.below(14)))[0]
+        let limit = quote.output_limits(1 << (16 + dice.below(14)), u64::MAX)[0]
             .filter(|_| intent.output_tokens_max.is_none());
         let limited =
             limit.map(|tokens| dialect.with_output_limit(body.as_bytes(), tokens).unwrap());

@@ -68,14 +68,21 @@ enum NextAttempt {
     Fail(Error),
 }
 
-/// Runs attempts until one commits, or until no target, no budget or no time is left. Gives the target that
-/// answers, and its answer.
+/// The attempt that answers.
+pub(super) struct Committed<Q: CallKind> {
+    pub(super) target: Arc<Target>,
+    pub(super) steps: Steps<Q>,
+    /// The output limit that a budget put into the request.
+    pub(super) added_output_limit: Option<u64>,
+}
+
+/// Runs attempts until one commits, or until no target, no budget or no time is left.
 pub(super) async fn run<Q: Redactable>(
     inner: &Arc<GatewayState>,
     meters: &CallMeters<'_>,
     targets: Vec<Arc<Target>>,
     question: &Q,
-) -> Result<(Arc<Target>, Steps<Q>), Error> {
+) -> Result<Committed<Q>, Error> {
     let answered = try_targets(inner, meters, targets, question).await;
     answered.inspect_err(|error| {
         let intent = question.intent("");
@@ -88,7 +95,7 @@ async fn try_targets<Q: Redactable>(
     meters: &CallMeters<'_>,
     targets: Vec<Arc<Target>>,
     question: &Q,
-) -> Result<(Arc<Target>, Steps<Q>), Error> {
+) -> Result<Committed<Q>, Error> {
     let seed = question
         .call_id()
         .bytes()
@@ -125,7 +132,7 @@ async fn try_targets<Q: Redactable>(
         let meter = meters.of(target);
         let chosen = (target, ticket, number);
         let error = match attempt(inner, meter, chosen, question, deadline_ms).await {
-            Ok(steps) => return Ok((Arc::clone(target), steps)),
+            Ok(committed) => return Ok(committed),
             Err(error) => error,
         };
         tracing::debug!(target = %error.target, code = error.code(), attempts, "an attempt to call a model provider failed");
@@ -140,6 +147,12 @@ async fn try_targets<Q: Redactable>(
             // neither an attempt nor a retry: others may answer meanwhile
             RetryDecision::Wait { for_ms } if now_ms < deadline_ms => {
                 candidate.not_before_ms = now_ms.saturating_add(for_ms);
+                (attempts, last) = (attempts - 1, Some(error));
+                continue;
+            }
+            // Nor is this. No breaker spares such a target, so every call would need a retry to get past it.
+            RetryDecision::Elsewhere if !error.possibly_billed && now_ms < deadline_ms => {
+                candidate.excluded = true;
                 (attempts, last) = (attempts - 1, Some(error));
                 continue;
             }
@@ -228,7 +241,7 @@ async fn attempt<Q: Redactable>(
     (target, ticket, number): (&Arc<Target>, Ticket, u32),
     question: &Q,
     deadline_ms: u64,
-) -> Result<Steps<Q>, Error> {
+) -> Result<Committed<Q>, Error> {
     let redacted = inner.redactor.for_target(target, question)?;
     let mut intent = redacted.intent(&target.name);
     intent.cost_factors = question.cost_factors(&*target.provider, &target.model);
@@ -237,9 +250,8 @@ async fn attempt<Q: Redactable>(
         intent.route_output_tokens = route.output_tokens;
     }
     let account = Account::open(meter, intent, number, &target.token_scale).await?;
-    let limited = account
-        .output_limit()
-        .and_then(|tokens| redacted.call.with_output_limit(tokens));
+    let added_output_limit = account.output_limit();
+    let limited = added_output_limit.and_then(|tokens| redacted.call.with_output_limit(tokens));
     let limited = match limited.transpose() {
         Ok(limited) => limited,
         Err(error) => {
@@ -257,7 +269,11 @@ async fn attempt<Q: Redactable>(
     )
     .await;
     match steps {
-        Ok(steps) => Ok(redacted.restore(steps)),
+        Ok(steps) => Ok(Committed {
+            target: Arc::clone(target),
+            steps: redacted.restore(steps),
+            added_output_limit,
+        }),
         Err(mut error) => {
             if error.kind == ErrorKind::Auth {
                 key_files::reload(inner).await;

@@ -243,6 +243,30 @@ async fn attempts_are_counted_over_all_targets() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_target_that_cannot_take_the_call_uses_up_no_retry() {
+    let used_up = ErrorKind::Budget {
+        retry_after_ms: None,
+        elsewhere: true,
+    };
+    for kind in [used_up, ErrorKind::Unsupported, ErrorKind::Retired] {
+        let (a, b) = (
+            Player::new("a", &[Play::Refuse(kind)]),
+            Player::new("b", &[]),
+        );
+        let retry = crate::RetryConfig {
+            attempts_max: 1,
+            budget_burst: 0,
+            ..Default::default()
+        };
+        let config = Config {
+            retry,
+            ..Config::default()
+        };
+        assert_eq!(ask(&gateway_of(config, &[&a, &b])).await.unwrap(), "b");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_bad_request_is_asked_once() {
     for kind in [
         ErrorKind::BadRequest,

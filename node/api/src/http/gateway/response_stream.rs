@@ -15,6 +15,8 @@ use tokio::sync::OwnedSemaphorePermit;
 
 /// Keeps proxies from collecting a stream.
 const BUFFERING: &str = "x-accel-buffering";
+/// The output limit that a budget added. A stream's headers leave before it is known whether the answer reaches it.
+const OUTPUT_LIMIT: &str = "aiex-output-limit";
 
 /// The response. It owns the account and the call's place; dropping it cancels the call.
 pub(super) fn response(
@@ -44,6 +46,9 @@ pub(super) fn response(
     let mut response = Response::new(body);
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(kind));
+    if let Some(tokens) = answer.added_output_limit {
+        headers.insert(OUTPUT_LIMIT, HeaderValue::from(tokens));
+    }
     if kind == dialect.stream_type() {
         headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
         headers.insert(BUFFERING, HeaderValue::from_static("no"));
