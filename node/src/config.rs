@@ -360,6 +360,14 @@ impl Config {
             provider.headers.values_mut().for_each(hide_literal);
             hide_user_and_password(&mut provider.base_url);
         }
+        for sink in &mut shown.audit.sink {
+            if let aiex_audit_trail::SinkConfig::Webhook { url, .. } = sink {
+                hide_user_and_password(url);
+            }
+        }
+        if let Some(url) = &mut shown.telemetry.trace_endpoint {
+            hide_user_and_password(url);
+        }
         toml::to_string_pretty(&shown)
     }
 }

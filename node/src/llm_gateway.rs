@@ -11,8 +11,8 @@ use anyhow::Context as _;
 use std::sync::Arc;
 
 /// Says what is wrong with the providers, as far as a gateway finds it out without asking them.
-pub(crate) fn check(config: &Config) -> Result<(), ConfigError> {
-    let built = Gateway::new(config.clone(), Arc::new(Nobody), &secrets::provider_key);
+pub(crate) fn check(config: &Config, resolve: secrets::Resolve) -> Result<(), ConfigError> {
+    let built = Gateway::new(config.clone(), Arc::new(Nobody), &resolve);
     built
         .map(|_| ())
         .map_err(|error| ConfigError::of_models(&error))

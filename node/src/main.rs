@@ -5,6 +5,7 @@ mod app;
 mod args;
 mod cluster_secret_watch;
 mod config;
+mod config_check;
 mod data_dir;
 mod first_token;
 mod llm_gateway;
@@ -54,29 +55,11 @@ fn main() -> ExitCode {
         return dump(&config);
     }
     let _ = rustls::crypto::ring::default_provider().install_default();
-    // Elsewhere than on its machine a configuration is checked without the secrets themselves.
-    let checked = match args.check_config {
-        true => config.check_keys(|_, _| Ok(())),
-        false => config
-            .check_keys(|setting, key| match setting {
-                config::SECRET_KEY => secrets::cluster_secret(key).map(|_| ()),
-                config::PREVIOUS_SECRET => secrets::previous_cluster_secret(key).map(|_| ()),
-                config::MASTER_KEY => secrets::master_key(key).map(|_| ()),
-                config::FIRST_TOKEN => secrets::first_token(key).map(|_| ()),
-                _ => secrets::provider_key(key).map(|_| ()),
-            })
-            .and_then(|()| llm_gateway::check(&config.llm))
-            .and_then(|()| security::check(&config)),
-    };
-    if let Err(error) = checked {
-        return refuse(&error);
-    }
     if args.check_config {
-        for ignored in config.left_out(&args) {
-            report(&format!("warning: {ignored}"), "");
-        }
-        say("configuration is valid");
-        return ExitCode::SUCCESS;
+        return check(&config, &args);
+    }
+    if let Err(error) = config_check::before_start(&config) {
+        return refuse(&error);
     }
     match run(config, &args) {
         Ok(()) => ExitCode::SUCCESS,
@@ -147,6 +130,21 @@ fn run(config: Config, args: &Args) -> anyhow::Result<()> {
 fn refuse(error: &config::ConfigError) -> ExitCode {
     report(&error.to_string(), &error.hint);
     ExitCode::from(EXIT_CONFIG)
+}
+
+fn check(config: &Config, args: &Args) -> ExitCode {
+    let unchecked = match config_check::without_secrets(config) {
+        Ok(unchecked) => unchecked,
+        Err(error) => return refuse(&error),
+    };
+    for ignored in config.left_out(args) {
+        report(&format!("warning: {ignored}"), "");
+    }
+    if let Some(unchecked) = unchecked {
+        report(&format!("warning: {unchecked}"), "");
+    }
+    say("configuration is valid");
+    ExitCode::SUCCESS
 }
 
 fn dump(config: &Config) -> ExitCode {

@@ -18,6 +18,19 @@ use std::path::Path;
 /// Most bytes of a secret, in whatever stands around it.
 const SECRET_BYTES_MAX: u64 = 64 << 10;
 
+const CLUSTER_KEY_MISPLACED: &str = "cluster:NAME is for provider keys only";
+
+/// Turns a reference into a key: [`provider_key`] or [`placeholder`].
+pub(crate) type Resolve = fn(&SecretRef) -> Result<SecretString, String>;
+
+/// Stands in for a secret without reading it, for parts that are built only to check their settings.
+pub(crate) fn placeholder(reference: &SecretRef) -> Result<SecretString, String> {
+    match reference {
+        SecretRef::Env(_) | SecretRef::File(_) => Ok(SecretString::from("placeholder".to_owned())),
+        SecretRef::Cluster(_) => Err(CLUSTER_KEY_MISPLACED.to_owned()),
+    }
+}
+
 /// Resolves the key of a provider from `env:NAME` or `file:PATH`, or says why not in words safe to show.
 pub(crate) fn provider_key(reference: &SecretRef) -> Result<SecretString, String> {
     read(reference, aiex_secret::key)
@@ -103,7 +116,7 @@ fn saved(reference: &SecretRef) -> Result<(String, Vec<u8>), String> {
             let read = read_file(path).map_err(|error| format!("{path}: {error}"))?;
             (path.clone(), read)
         }
-        SecretRef::Cluster(_) => return Err("cluster:NAME is for provider keys only".to_owned()),
+        SecretRef::Cluster(_) => return Err(CLUSTER_KEY_MISPLACED.to_owned()),
     })
 }
 

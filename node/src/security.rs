@@ -33,8 +33,10 @@ pub(crate) struct Secured {
 }
 
 /// Says what is wrong with the sinks and the identity provider, without asking them.
-pub(crate) fn check(config: &Config) -> Result<(), ConfigError> {
-    let checked = sinks(config).and_then(|_| relying_party(config)).map(drop);
+pub(crate) fn check(config: &Config, resolve: secrets::Resolve) -> Result<(), ConfigError> {
+    let checked = sinks(config, resolve)
+        .and_then(|_| relying_party(config, resolve))
+        .map(drop);
     checked.map_err(|error| ConfigError {
         message: format!("{error:#}"),
         hint: "see docs/configuration.md".to_owned(),
@@ -87,7 +89,7 @@ pub(crate) async fn open(
         )?);
         let own_keys = OwnKeys::open(node, layout.cosigner_key, shared)
             .context("could not load the node's key for audit checkpoints")?;
-        let sign_on = relying_party(&config)?;
+        let sign_on = relying_party(&config, secrets::provider_key)?;
         tokens.set_workload_rules(
             sign_on
                 .iter()
@@ -105,7 +107,7 @@ pub(crate) async fn open(
                 config.agent.approval.clone(),
             )),
             trail,
-            sinks: sinks(&config)?,
+            sinks: sinks(&config, secrets::provider_key)?,
             sign_on,
             master_keys,
             freshness: TokenFreshness::new(Duration::from_millis(config.cluster.isolation_ms_max)),
@@ -165,7 +167,7 @@ pub(crate) fn record_start(
     security.trail.note(started);
 }
 
-fn sinks(config: &Config) -> anyhow::Result<Vec<CheckpointSink>> {
+fn sinks(config: &Config, resolve: secrets::Resolve) -> anyhow::Result<Vec<CheckpointSink>> {
     let sinks = config
         .audit
         .sink
@@ -173,20 +175,21 @@ fn sinks(config: &Config) -> anyhow::Result<Vec<CheckpointSink>> {
         .cloned()
         .enumerate()
         .map(|(index, mut sink)| {
-            let secret = secrets::optional(
-                sink.secret().map(|reference| reference.as_str()),
-                secrets::provider_key,
-            )?;
+            let secret =
+                secrets::optional(sink.secret().map(|reference| reference.as_str()), resolve)?;
             CheckpointSink::new(sink, secret).with_context(|| format!("audit.sink[{index}]"))
         });
     sinks.collect()
 }
 
-fn relying_party(config: &Config) -> anyhow::Result<Option<RelyingParty>> {
+fn relying_party(
+    config: &Config,
+    resolve: secrets::Resolve,
+) -> anyhow::Result<Option<RelyingParty>> {
     let Some(sign_on) = &config.sign_on else {
         return Ok(None);
     };
-    let secret = secrets::optional(sign_on.client_secret.as_deref(), secrets::provider_key)?;
+    let secret = secrets::optional(sign_on.client_secret.as_deref(), resolve)?;
     Ok(Some(
         RelyingParty::new(sign_on.clone(), secret).context("sign_on")?,
     ))

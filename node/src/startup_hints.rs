@@ -3,6 +3,10 @@
 use crate::first_token::Unwritable;
 use crate::restore::KeyNotTaken;
 
+/// What to do about a certificate that cannot be used.
+pub(crate) const CERTIFICATE_HINT: &str =
+    "node.tls_certificate and node.tls_key must name readable PEM files that belong together";
+
 /// True when a service manager should not start the node again.
 pub(crate) fn needs_operator(error: &anyhow::Error) -> bool {
     use aiex_coordinator::Error as E;
@@ -35,7 +39,7 @@ pub(crate) fn of(error: &anyhow::Error) -> &'static str {
         return "check cluster.kms_socket, and the log of the KMS plugin";
     }
     if is_bad_certificate(error) {
-        return "node.tls_certificate and node.tls_key must name readable PEM files that belong together";
+        return CERTIFICATE_HINT;
     }
     if error.is::<KeyNotTaken>() {
         return "--restore fills an empty directory, and --restore-key names a copy of keys/master.key of the cluster that was backed up (docs/operations.md)";

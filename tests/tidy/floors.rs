@@ -160,6 +160,7 @@ const DOORS: &[(&str, &[&str])] = &[
             "aiex-audit-trail",
             "aiex-forge",
             "aiex-mcp",
+            "aiex-telemetry",
             "aiex-tests",
         ],
     ),

@@ -75,6 +75,12 @@ fn a_literal_key_is_hidden_in_the_dump() {
         provider.headers.insert(name.to_owned(), value.to_owned());
     }
     config.llm.provider.push(provider);
+    let webhook = aiex_audit_trail::SinkConfig::Webhook {
+        url: url.to_owned(),
+        secret: None,
+    };
+    config.audit.sink.push(webhook);
+    config.telemetry.trace_endpoint = Some(url.to_owned());
     let text = config.to_redacted_toml().unwrap();
     assert!(!text.contains("sk-secret") && text.contains("(hidden)"));
     assert!(text.contains("env:PLAN"), "{text}");

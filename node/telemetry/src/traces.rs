@@ -5,7 +5,7 @@ use http::Uri;
 use opentelemetry::trace::Status;
 use opentelemetry::{Array, KeyValue, StringValue, Value};
 use opentelemetry_otlp::tonic_types::transport::ClientTlsConfig;
-use opentelemetry_otlp::{WithExportConfig as _, WithTonicConfig as _};
+use opentelemetry_otlp::{WithExportConfig as _, WithHttpConfig as _, WithTonicConfig as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{
@@ -85,6 +85,10 @@ fn otlp(
     } else {
         TraceProtocol::Grpc
     };
+    let unusable = |reason: String| Error::Endpoint {
+        endpoint: endpoint.to_owned(),
+        reason,
+    };
     let builder = opentelemetry_otlp::SpanExporter::builder();
     let built = match protocol.unwrap_or(usual) {
         TraceProtocol::Grpc => {
@@ -98,15 +102,29 @@ fn otlp(
             let base = endpoint.trim_end_matches('/').trim_end_matches(HTTP_PATH);
             builder
                 .with_http()
+                .with_http_client(http_client().map_err(unusable)?)
                 .with_endpoint(format!("{base}{HTTP_PATH}"))
                 .with_timeout(EXPORT_LIMIT)
                 .build()
         }
     };
-    built.map_err(|error| Error::Endpoint {
-        endpoint: endpoint.to_owned(),
-        reason: error.to_string(),
-    })
+    built.map_err(|error| unusable(error.to_string()))
+}
+
+/// Follows no redirect, unlike the exporter's own client: spans go to the configured address only.
+fn http_client() -> Result<reqwest::blocking::Client, String> {
+    let build = || {
+        reqwest::blocking::Client::builder()
+            .timeout(EXPORT_LIMIT)
+            .redirect(reqwest::redirect::Policy::none())
+            .build()
+    };
+    // A blocking client cannot be built on a thread of the runtime.
+    let thread = std::thread::Builder::new().spawn(build);
+    match thread.map_err(|error| error.to_string())?.join() {
+        Ok(built) => built.map_err(|error| format!("could not create the HTTP client: {error}")),
+        Err(_panic) => Err("could not create the HTTP client".to_owned()),
+    }
 }
 
 /// Exports from a thread of its own; when its queue is full, new spans are dropped.
@@ -259,6 +277,42 @@ mod tests {
                 Err(Error::Ratio { .. })
             ));
         }
+    }
+
+    #[test]
+    fn a_redirect_of_the_collector_is_not_followed() {
+        use std::io::{ErrorKind, Read as _, Write as _};
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let listen = || std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let (collector, elsewhere) = (listen(), listen());
+        let config = Config {
+            trace_endpoint: Some(format!("http://{}/otlp", collector.local_addr().unwrap())),
+            trace_ratio: 1.0,
+            ..Config::default()
+        };
+        let redirect = format!(
+            "HTTP/1.1 307 Temporary Redirect\r\nlocation: http://{}/\r\ncontent-length: 0\r\n\r\n",
+            elsewhere.local_addr().unwrap()
+        );
+        let answering = std::thread::spawn(move || {
+            let (mut stream, _) = collector.accept().unwrap();
+            stream.read_exact(&mut [0; 4]).unwrap();
+            stream.write_all(redirect.as_bytes()).unwrap();
+            // kept open: closing it with unread bytes would reset the connection
+            stream
+        });
+        let process = Process {
+            node: "1".into(),
+            version: "0".into(),
+            redact: |text| Cow::Borrowed(text),
+        };
+        let provider = provider(&config, &process).unwrap().unwrap();
+        drop(provider.tracer("test").start("work"));
+        let _refused = provider.force_flush();
+        let _stream = answering.join().unwrap();
+        elsewhere.set_nonblocking(true).unwrap();
+        let followed = elsewhere.accept().map(drop).map_err(|error| error.kind());
+        assert_eq!(followed, Err(ErrorKind::WouldBlock));
     }
 
     #[derive(Debug)]
