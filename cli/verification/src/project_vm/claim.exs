@@ -40,7 +40,8 @@ defmodule Aiex.Claim do
 
   @doc "Names the libraries that a module uses, and that call a removed function's name on a module they are given."
   def doubts(lines) do
-    for {"-", "def", module, {name, arity}} <- parse(lines),
+    for {"-", kind, module, {name, arity}} <- parse(lines),
+        kind in ~w(def defdelegate),
         {used, _line} <- noted(module).uses,
         caller <- List.wrap(Aiex.LibraryCalls.caller(used, name, arity)) do
       called = "#{inspect(caller)} calls #{name}/#{arity} of a module that it is given"

@@ -1,18 +1,20 @@
 //! Calls whose function is named at run time: `apply(policy, action, [user])`. No text says whether they reach a function that goes.
 
 use super::escaping_modules::value_line;
+use super::expected_definitions::removed_function;
 use super::module_references::ModuleReferences;
 use super::name_occurrences::enclosing_module;
 use super::{Plan, Warning, Weight, text_of};
 use crate::error::Error;
 use aiex_graph::CodeGraph;
 use aiex_reading::module_facts::FileAnalysis;
+use aiex_syntax::scope::is_template;
 use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{
-    argument_nodes, call_name, left, line, named_children, operator, parse_tree, remote_name,
-    right, slice, walk,
+    argument_nodes, call_name, left, line, named_children, operator, parse_tree,
+    read_template_file, remote_name, right, slice, walk,
 };
-use tree_sitter::Node;
+use tree_sitter::{Node, Tree};
 
 struct ComputedCall {
     path: String,
@@ -30,13 +32,20 @@ pub(super) fn of_plan(
 ) -> Result<Vec<Warning>, Error> {
     let claim = plan.claim(sources)?;
     let gone = Vec::from_iter(claim.iter().filter_map(|line| {
-        let (module, function) = line.strip_prefix("-def ")?.rsplit_once('.')?;
+        let (module, function) = removed_function(line)?;
         let (name, arity) = function.rsplit_once('/')?;
         Some((module, name, arity.parse::<usize>().ok()?))
     }));
     let (mut calls, mut warnings) = (Vec::new(), Vec::new());
     for file in code_files(graph).filter(|_| !gone.is_empty()) {
         calls.extend(computed_calls(graph, file, &text_of(sources, &file.path)?));
+    }
+    for file in graph
+        .files()
+        .filter(|file| file.is_template() && !gone.is_empty())
+    {
+        let text = text_of(sources, &file.path)?;
+        calls.extend(in_template(graph, &file.path, &text, 1));
     }
     for (module, name, arity) in gone {
         let is_value = std::cell::LazyCell::new(|| {
@@ -98,16 +107,18 @@ fn as_text(graph: &CodeGraph, sources: &dyn SourceText, name: &str) -> Result<Ve
 
 fn computed_calls(graph: &CodeGraph, file: &FileAnalysis, text: &str) -> Vec<ComputedCall> {
     let mut calls = Vec::new();
-    let Some(tree) = ["apply", "capture", "make_fun"]
-        .iter()
-        .any(|word| text.contains(word))
-        .then(|| parse_tree(text))
-        .flatten()
-    else {
+    let Some(tree) = tree_with_such_calls(text) else {
         return calls;
     };
     let names = ModuleReferences::in_graph(graph, tree.root_node(), text, file);
     walk(tree.root_node(), |node| {
+        if node.kind() == "sigil"
+            && let [name, content, ..] = named_children(node)[..]
+            && is_template(slice(name, text))
+        {
+            let template = slice(content, text);
+            calls.extend(in_template(graph, &file.path, template, line(content)));
+        }
         if let Some([module, function, given]) =
             parts(node, text).filter(|[_, function, _]| function.kind() != "atom")
         {
@@ -134,6 +145,45 @@ fn computed_calls(graph: &CodeGraph, file: &FileAnalysis, text: &str) -> Vec<Com
         true
     });
     calls
+}
+
+/// An alias in a template is taken for every module whose name ends like it.
+fn in_template(graph: &CodeGraph, path: &str, text: &str, first_line: u32) -> Vec<ComputedCall> {
+    let code = read_template_file(path, text).code;
+    let mut calls = Vec::new();
+    let Some(tree) = tree_with_such_calls(&code) else {
+        return calls;
+    };
+    walk(tree.root_node(), |node| {
+        if let Some([module, function, given]) = parts(node, &code)
+            && function.kind() != "atom"
+        {
+            let written = slice(module, &code);
+            let ending = format!(".{written}");
+            let names = graph.modules().map(|(info, _)| &info.name);
+            let fitting = names.filter(|name| *name == written || name.ends_with(&ending));
+            let mut modules = Vec::from_iter(fitting.cloned().map(Some));
+            if modules.is_empty() {
+                modules.push(None);
+            }
+            calls.extend(modules.into_iter().map(|module| ComputedCall {
+                path: path.to_owned(),
+                line: first_line + line(function) - 1,
+                module,
+                arity: arity(given, &code),
+            }));
+        }
+        true
+    });
+    calls
+}
+
+fn tree_with_such_calls(text: &str) -> Option<Tree> {
+    ["apply", "capture", "make_fun"]
+        .iter()
+        .any(|word| text.contains(word))
+        .then(|| parse_tree(text))
+        .flatten()
 }
 
 /// The module, the function, and the arguments or the arity.

@@ -340,7 +340,7 @@ fn of_macro(file: &ParsedFile<'_>, call: Node<'_>, is_first: bool) -> Result<(),
         Treatment::Evaluates => Ok(()),
         Treatment::MayLeaveOut(reason) => Err(Hindrance::Perhaps(Obstacle {
             reason,
-            stops: Grade::Effect,
+            stops: Grade::Raise,
         })),
         Treatment::ReadsCode(reason) => Err(no_value(reason)),
     }

@@ -100,10 +100,7 @@ impl Plan {
     ) -> Result<Vec<Warning>, Error> {
         let mut warnings = Vec::new();
         for line in self.claim(sources)? {
-            let Some((module, function)) = line
-                .strip_prefix("-def ")
-                .and_then(|name| name.rsplit_once('.'))
-            else {
+            let Some((module, function)) = removed_function(&line) else {
                 continue;
             };
             let Some((info, file)) = graph.module(module) else {
@@ -126,6 +123,14 @@ impl Plan {
             }));
         }
         Ok(warnings)
+    }
+}
+
+/// The module and `name/arity` of the public function that a line of a claim removes.
+pub(super) fn removed_function(line: &str) -> Option<(&str, &str)> {
+    match line.split_once(' ')? {
+        ("-def" | "-defdelegate", function) => function.rsplit_once('.'),
+        _ => None,
     }
 }
 

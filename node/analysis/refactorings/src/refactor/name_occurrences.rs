@@ -64,8 +64,8 @@ pub(super) enum Site<'t> {
     },
     /// A call on something unknown: `implementation.name(…)`. The bytes are those of the name.
     Dynamic { start: usize, end: usize, line: u32 },
-    /// A text that seems to hold code with a call of it.
-    Text { line: u32 },
+    /// A text that seems to hold code with a call of it, whose name begins at `start`.
+    Text { start: usize, line: u32 },
     /// `import Module` inside `quote`: the importing modules are not known.
     QuotedImport { line: u32 },
 }
@@ -134,15 +134,10 @@ impl Finder<'_> {
         for (at, _) in content.match_indices(name) {
             let before = content[..at].chars().next_back();
             let bare = !before.is_some_and(|c| c == '_' || c.is_alphanumeric());
-            // the calls in a template are known
-            let is_read = || {
-                self.file.calls.iter().any(|it| {
-                    it.name_start_byte as usize == node.start_byte() + at && it.module.is_some()
-                })
-            };
-            if bare && content[at + name.len()..].starts_with('(') && !is_read() {
+            if bare && content[at + name.len()..].starts_with('(') {
                 let lines = content[..at].matches('\n').count();
                 out.push(Site::Text {
+                    start: node.start_byte() + at,
                     line: line(node) + lines as u32,
                 });
             }

@@ -372,15 +372,30 @@ impl Rename<'_> {
                     .and_then(|call| call_name(call, text))
                     .map(str::to_owned),
             }),
-            Site::Text { line } => {
-                let message = format!("code in a string here seems to call {}", subject.name);
-                self.warn(file, line, message);
-            }
+            Site::Text { start, line } => self.code_in_string(file, subject, start, line),
             Site::Dynamic { start, end, line } => {
                 self.dynamic(file, subject, (start, end), line)?;
             }
         }
         Ok(())
+    }
+
+    /// A call in a template needs no look if it is known whose function it is: it is followed, or is another's.
+    fn code_in_string(
+        &mut self,
+        file: &FileAnalysis,
+        subject: &FunctionGroup,
+        start: usize,
+        line: u32,
+    ) {
+        let is_known = file.calls.iter().any(|call| {
+            call.name_start_byte as usize == start
+                && (call.module.is_some() || !self.graph.leads_nowhere(file, call))
+        });
+        if !is_known {
+            let message = format!("code in a string here seems to call {}", subject.name);
+            self.warn(file, line, message);
+        }
     }
 
     /// Renames the atoms by which a macro knows the function.

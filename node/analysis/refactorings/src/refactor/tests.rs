@@ -225,6 +225,28 @@ end
 }
 
 #[test]
+fn only_calls_in_strings_that_stay_need_a_look() {
+    let ui = r#"defmodule Ui do
+  def «old»(a), do: a
+  def page(assigns), do: ~H"<p>{«old»(@a)}</p>"
+  def code, do: "old(1)"
+end
+"#;
+    let page = r#"defmodule Page do
+  import Ui
+  def page(assigns), do: ~H"<%= «old»(@a) %>"
+end
+"#;
+    let plan = check(
+        &[("lib/page.ex", page), ("lib/ui.ex", ui)],
+        "Ui.old/1",
+        "new",
+    );
+    let places = Vec::from_iter(plan.warnings.iter().map(|it| (it.path.as_str(), it.line)));
+    assert_eq!(places, [("lib/ui.ex", 4)]);
+}
+
+#[test]
 fn a_callback_goes_with_its_family() {
     let plan = check(
         &[

@@ -71,3 +71,33 @@ fn a_call_by_a_computed_name_is_named_where_it_can_reach_the_function() {
             .any(|warning| warning.message.contains("title") && warning.line == 3)
     );
 }
+
+#[test]
+fn a_computed_name_is_found_in_templates_and_for_a_delegate() {
+    let plan = check(
+        Refactoring::RenameFunction,
+        ("App.Report.export/1", "download"),
+        &[
+            (
+                "lib/a.ex",
+                "defmodule App.Report do\ndefdelegate «export→download»(a), to: Enum, as: :count\nend\n",
+            ),
+            (
+                "lib/b.ex",
+                "defmodule B do\ndef page(assigns), do: ~H\"<%= apply(App.Report, @name, [1]) %>\"\nend\n",
+            ),
+            (
+                "lib/page.html.heex",
+                "<p></p>\n<%= apply(Report, @name, [1]) %>\n",
+            ),
+        ],
+    );
+    let told = told(&plan);
+    for place in ["lib/b.ex:2", "lib/page.html.heex:2"] {
+        let expected = format!("{place}: the function's name is computed");
+        assert!(
+            told.iter().any(|line| line.starts_with(&expected)),
+            "{told:?}"
+        );
+    }
+}

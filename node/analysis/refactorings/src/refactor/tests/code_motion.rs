@@ -100,6 +100,10 @@ fn what_may_fail_or_act_runs_next_or_stays() {
             "after `send(p, 1)`, which may have side effects",
         ),
         ("→n = a + 1\nc && n", "this does not always run"),
+        (
+            "→n = Map.fetch!(m, :a)\nLogger.debug(n)",
+            "when the log level is disabled",
+        ),
         ("→n = a + 1\nfn -> n end", "inside an anonymous function"),
         ("→n = hd(a)\nEnum.map(b, &(&1 + n))", "part of a capture"),
         ("→n = a / b\nfor c <- d, do: c * n", "many times or never"),
