@@ -27,6 +27,7 @@ mod slow_calls;
 mod status_metrics;
 mod tasks;
 mod unknown_names;
+mod upload_memory;
 mod workers;
 mod workspace_replication;
 

@@ -1,6 +1,8 @@
 //! Refuses work early when the node has too much: first lists, then new work, last subtasks (ADR 0044).
 
+use crate::grpc::import_buffer::ImportMemory;
 use crate::metrics;
+use crate::upload_memory::UploadMemory;
 use aiex_governance::Refusal;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
@@ -65,6 +67,9 @@ pub struct NodeLoad {
     delay_ms: AtomicU64,
     /// Of all calls that this node sends again to the same owner: ten a second, and a fifth of its calls.
     pub(crate) retries: TpsBudget,
+    /// These two are shared by the client port and the peer port.
+    pub(crate) upload_memory: UploadMemory,
+    pub(crate) import_memory: ImportMemory,
 }
 
 /// Counts as in flight until it is dropped.

@@ -155,7 +155,7 @@ async fn client_router(services: Arc<Services>) -> Result<Router, crate::Error> 
     let (health, health_service) = tonic_health::server::health_reporter();
     let sessions = SessionService {
         services: Arc::clone(&services),
-        import_memory: Default::default(),
+        import_memory: services.load.import_memory.clone(),
     };
     let conflicts = ConflictsServer::new(ConflictService(sessions.clone()));
     let workers = WorkersServer::new(WorkerService(sessions.clone()));

@@ -11,7 +11,7 @@ const DOCUMENT_BYTES_MAX: usize = 256 << 20;
 const TOTAL_BYTES_MAX: usize = 2 * DOCUMENT_BYTES_MAX;
 
 /// The bytes that are still free. Clones share them.
-#[derive(Clone)]
+#[derive(Debug, Clone)]
 pub(crate) struct ImportMemory(Arc<Semaphore>);
 
 impl Default for ImportMemory {

@@ -4,6 +4,7 @@
 
 use crate::load_shedding::Deferrable;
 use crate::services::Services;
+use crate::upload_memory::UPLOAD_RPC;
 use aiex_governance::Refusal;
 use aiex_proto::code::{ErrorCode, RUNNING_TURN_HEADER};
 use axum::extract::{Request, State};
@@ -35,6 +36,9 @@ pub(crate) async fn admit(
     let admitted = work.map(|work| services.load.admit(work));
     if let Some(Err(refusal)) = admitted {
         return Status::from(refusal).into_http();
+    }
+    if request.uri().path() == UPLOAD_RPC {
+        request = request.map(|body| services.load.upload_memory.counted(body));
     }
     let given = request
         .headers()
