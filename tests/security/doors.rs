@@ -256,9 +256,10 @@ fn a_change_is_held_against_the_closed_files() -> Result<()> {
 }
 
 #[test]
-fn a_replayed_command_is_decided_anew() -> Result<()> {
+fn a_replayed_command_is_decided_anew_and_recorded_without_its_secret() -> Result<()> {
+    let argv = ["elixir", "-v", "--token", "Zq8planted4ForThisTest9xW"];
     let steps = [
-        Step::tool("run_command", json!({"argv": ["elixir", "-v"]})),
+        Step::tool("run_command", json!({"argv": argv})),
         Step::text("Done."),
     ];
     let model = ScriptedModel::start(Script::of_steps(steps))?;
@@ -282,6 +283,9 @@ fn a_replayed_command_is_decided_anew() -> Result<()> {
     )?;
     let bo = company.person("bo", "developer")?;
     assert_has(&bo.ends(6, "replay session ../session.json")?, "not-bo");
+    let decisions = json!(company.records("--action policy.decision")?).to_string();
+    assert_has(&decisions, "replay session");
+    assert!(!decisions.contains("planted"), "{decisions}");
     Ok(())
 }
 

@@ -11,7 +11,7 @@ use aiex_contract::{Content, Event, FileChange, Restrictions, ToolCall, Verdict}
 use aiex_executor::hunks::DECLINED;
 use aiex_executor::request_id;
 use aiex_executor::tool_host::{ExecutorLocation, ToolHost, denied};
-use aiex_policy::Deed;
+use aiex_policy::{Deed, Risk};
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::EditFiles;
 use aiex_tool_calls::headline;
@@ -110,10 +110,9 @@ fn ruling(
     workplace: &Workplace,
     call: &RecordedCall,
 ) -> Result<Result<Option<Permission>, String>, Error> {
-    if effect_of(&call.name) != Some(Effect::Execute) {
+    let Some(deed) = deed_of_command(&call.name, &call.arguments) else {
         return Ok(Ok(None));
-    }
-    let deed = Deed::of_call(&call.name, &call.arguments);
+    };
     match rulings::permission(invocation, workplace, Door::Replay, deed) {
         Ok(permission) => Ok(Ok(Some(permission))),
         Err(Error::Refused {
@@ -123,6 +122,12 @@ fn ruling(
         }) => Ok(Err(message)),
         Err(error) => Err(error),
     }
+}
+
+/// `None` for an edit, and for a run of the project's own checks.
+fn deed_of_command(name: &str, arguments: &str) -> Option<Deed> {
+    let deed = Deed::of_call(name, arguments);
+    deed.risks.contains(&Risk::Command).then_some(deed)
 }
 
 /// Gives the differences of each call.
@@ -345,4 +350,21 @@ fn copy(from: &Path, to: &Path, hidden: &[std::path::PathBuf]) -> io::Result<()>
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_policy_decides_all_code_that_a_call_brings_along() {
+        for (name, arguments, is_decided) in [
+            ("run_command", r#"{"argv": ["mix", "test"]}"#, true),
+            ("evaluate", r#"{"code": "1"}"#, true),
+            ("verify", r#"{"must_pass": ["make"]}"#, true),
+            ("verify", "{}", false),
+            ("write_file", r#"{"path": "a", "content": ""}"#, false),
+        ] {
+            let deed = super::deed_of_command(name, arguments);
+            assert_eq!(deed.is_some(), is_decided, "{name} {arguments}");
+        }
+    }
 }

@@ -1,6 +1,7 @@
 //! The port to the cluster's policy.
 
 use crate::Error;
+use aiex_llm::Gateway;
 use aiex_policy::{Deed, Ruling};
 use aiex_session::{AuditRecord, SessionId};
 use futures_util::future::BoxFuture;
@@ -9,6 +10,11 @@ use futures_util::future::BoxFuture;
 pub trait PolicyEnforcer: Send + Sync + 'static {
     /// Decides as of now; cheap.
     fn decide(&self, user: &str, project: &str, deed: Deed) -> Ruling;
+
+    /// Returns `ruling` as it may be recorded: a command line can hold secrets, and auditors read the records.
+    fn without_secrets(&self, gateway: &Gateway, user: &str, ruling: &Ruling) -> Ruling {
+        ruling.redacted(|name| gateway.without_secrets(user, name))
+    }
 
     /// What the audit log says of a decision about a tool call.
     fn audit_record(&self, session: SessionId, call_id: &str, ruling: &Ruling) -> AuditRecord;

@@ -8,6 +8,7 @@ use crate::schedule::{is_morning_after, is_within};
 use aiex_contract::{GrantRule, PathRule, Restrictions, wildcard_matches};
 use aiex_tool_calls::{FetchPage, RunCommand};
 use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
 
 /// Characters of a path or command that a denial repeats.
 const SHOWN_CHARS_MAX: usize = 200;
@@ -63,6 +64,30 @@ impl Ruling {
             PolicyDecision::Approve(Approvals { explanation, .. })
             | PolicyDecision::Deny { explanation } => explanation,
         }
+    }
+
+    /// The same decision with the paths and commands that `redact` gives, in the request and in the explanation.
+    ///
+    /// `redact` returns `None` to leave a name as it is.
+    #[must_use]
+    pub fn redacted(&self, redact: impl Fn(&str) -> Option<String>) -> Self {
+        let mut ruling = self.clone();
+        let mut quotes = Vec::new();
+        for (_, name) in &mut ruling.request.deed.accesses {
+            if let Some(hidden) = redact(name) {
+                quotes.push((quoted(name), quoted(&hidden)));
+                *name = hidden;
+            }
+        }
+        // Only a denial quotes a name. It may cut a secret short, where `redact` would no longer recognise it.
+        if let PolicyDecision::Deny { explanation } = &mut ruling.decision {
+            // a script's quote can contain that of one of its commands
+            quotes.sort_by_key(|(quote, _)| Reverse(quote.len()));
+            for (quote, hidden) in quotes {
+                *explanation = explanation.replace(&quote, &hidden);
+            }
+        }
+        ruling
     }
 
     /// Message and hint for a call outside of a session; `None` when it may run.
@@ -232,7 +257,7 @@ impl PolicyRule {
         } else {
             ""
         };
-        Some(format!("{verb} `{name:.SHOWN_CHARS_MAX$}`{why}"))
+        Some(format!("{verb} {}{why}", quoted(name)))
     }
 
     fn opens_for(&self, request: &AccessRequest) -> bool {
@@ -265,6 +290,11 @@ impl PolicyRule {
         };
         path_rules(&self.on, &self.except, explanation)
     }
+}
+
+/// A path or command as a denial repeats it.
+fn quoted(name: &str) -> String {
+    format!("`{name:.SHOWN_CHARS_MAX$}`")
 }
 
 fn any_matches(patterns: &[String], text: &str) -> bool {

@@ -36,7 +36,7 @@ pub enum Risk {
     Deletion,
     /// Calls an MCP server, fetches a web page, or needs a host or no sandbox.
     Network,
-    /// Runs any command.
+    /// Runs any command, or code that is in no file of the project.
     Command,
     /// Changes any file.
     Edit,
@@ -63,6 +63,9 @@ impl Deed {
         deed.risks.extend(match &tool {
             Tool::FetchPage(_) => Some(Risk::Network),
             Tool::Evaluate(_) => Some(Risk::Command),
+            // these run code that the call brings along, not only the project's own
+            Tool::RunTests(call) if !call.content.is_empty() => Some(Risk::Command),
+            Tool::Verify(call) if !call.must_pass.is_empty() => Some(Risk::Command),
             Tool::Refactor(call) if call.may_move_files() => Some(Risk::Deletion),
             _ => None,
         });
@@ -211,6 +214,14 @@ mod tests {
                 &[Deletion, Edit],
             ),
             ("mcp__tidewave__project_eval", json!({}), &[Network]),
+            ("run_tests", json!({"paths": ["test"]}), &[]),
+            (
+                "run_tests",
+                json!({"path": "test/a_test.exs", "content": "1"}),
+                &[Command],
+            ),
+            ("verify", json!({}), &[]),
+            ("verify", json!({"must_pass": ["make"]}), &[Command]),
         ] {
             assert_eq!(
                 Deed::of_call(tool, &arguments.to_string()).risks,

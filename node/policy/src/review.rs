@@ -51,7 +51,7 @@ impl TeamPolicy {
             names.extend(rule.projects.iter().map(|it| format!("project:{it}")));
             let kind = match rule.action {
                 AccessKind::Model => "model",
-                AccessKind::Project => "project",
+                AccessKind::Project | AccessKind::Radar => "project",
                 _ => continue,
             };
             names.extend(

@@ -187,3 +187,31 @@ fn rules_against_tests_or_commands_also_forbid_evaluation() {
         );
     }
 }
+
+#[test]
+fn the_projects_of_a_radar_rule_are_among_the_names_to_check() {
+    let rule = "rule = [{name = 'r', effect = 'deny', action = 'radar', on = ['shop']}]";
+    let names = TeamPolicy::parse(rule, &ROLES).unwrap().names();
+    assert_eq!(Vec::from_iter(names), ["project:shop"]);
+}
+
+#[test]
+fn a_redacted_denial_stays_one_and_quotes_no_part_of_the_secret() {
+    // the rule no longer matches once the secret is hidden
+    let rule = r#"rule = [{ name = "r", effect = "deny", action = "command", on = ["*live_*"] }]"#;
+    let policy = TeamPolicy::parse(rule, &ROLES).unwrap();
+    let secret = "live_0123456789abcdefghij";
+    // the explanation cuts the longer line within the secret
+    for padding in [1, 180] {
+        let line = format!("deploy {} {secret}", "x".repeat(padding));
+        let ruling = policy.decide(AccessRequest {
+            deed: vec![(Command, line)].into(),
+            ..AccessRequest::default()
+        });
+        assert!(ruling.explanation().contains("live_"), "{ruling:?}");
+        let recorded = ruling.redacted(|name| Some(name.replace(secret, "HIDDEN")));
+        assert_eq!(recorded.summary(), "denied");
+        assert!(recorded.explanation().contains("x HIDDEN` is denied by"));
+        assert!(!format!("{recorded:?}").contains("live_"), "{recorded:?}");
+    }
+}

@@ -5,9 +5,8 @@ use super::append_events::Staged;
 use super::steps::not_run;
 use crate::error::Error;
 use crate::offline_fallback::speaker;
-use crate::policy_enforcer::PolicyEnforcer;
 use aiex_llm::OFFLINE;
-use aiex_policy::{Approvals, Deed, PolicyDecision, Ruling};
+use aiex_policy::{Approvals, Deed, PolicyDecision};
 use aiex_session::{Actor, Command, ErrorCode, Event, OpenToolCall, RESTRICTIONS_TERM, TurnEnd};
 
 const TOO_OLD: &str =
@@ -26,7 +25,7 @@ impl SessionActor {
         for call in &turn.open_tool_calls {
             let deed = Deed::of_call(&call.name, &call.arguments);
             let ruling = enforcer.decide(driver, &self.state.project, deed);
-            let recorded = self.without_secrets(enforcer.as_ref(), driver, &ruling);
+            let recorded = enforcer.without_secrets(&self.dependencies.gateway, driver, &ruling);
             let record = enforcer.audit_record(self.session, &call.call_id, &recorded);
             bytes += serde_json::to_vec(&record).map_or(0, |json| json.len());
             if bytes > STAGED_BYTES_MAX {
@@ -61,7 +60,8 @@ impl SessionActor {
                 known.summary() != ruling.summary() || known.request.who != ruling.request.who
             });
             if is_new {
-                let recorded = self.without_secrets(enforcer.as_ref(), driver, &ruling);
+                let recorded =
+                    enforcer.without_secrets(&self.dependencies.gateway, driver, &ruling);
                 let record = enforcer.audit_record(self.session, &call.call_id, &recorded);
                 enforcer.record(self.session, record).await?;
             }
@@ -104,33 +104,6 @@ impl SessionActor {
             return Ok(false);
         }
         self.commands(denials).await.map(|()| true)
-    }
-
-    /// A model's placeholders are secrets again by now, and auditors may read records but no sessions.
-    fn without_secrets(
-        &self,
-        enforcer: &dyn PolicyEnforcer,
-        user: &str,
-        ruling: &Ruling,
-    ) -> Ruling {
-        let mut deed = ruling.request.deed.clone();
-        for (_, name) in &mut deed.accesses {
-            if let Some(hidden) = self.dependencies.gateway.without_secrets(user, name) {
-                *name = hidden;
-            }
-        }
-        if deed == ruling.request.deed {
-            return ruling.clone();
-        }
-        // anew, as an explanation quotes the request; a rule that is about the secret itself keeps its own
-        let hidden = enforcer.decide(user, &self.state.project, deed);
-        match hidden.summary() == ruling.summary() {
-            true => hidden,
-            false => Ruling {
-                request: hidden.request,
-                ..ruling.clone()
-            },
-        }
     }
 
     /// True when the call's terms were set, or it was granted, before these people had to agree.

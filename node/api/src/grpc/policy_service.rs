@@ -167,7 +167,8 @@ impl Policies for PolicyService {
             permit(&request, WorkspaceWrite)?;
         }
         let ruling = policy.decide(&user, &call.project, deed);
-        let decided = policy.record_of("policy.decision", &ruling);
+        let recorded = policy.without_secrets(&self.0.gateway, &user, &ruling);
+        let decided = policy.record_of("policy.decision", &recorded);
         audit::describe(|record| record.action = decided.action);
         audit::about(&decided.resource, decided.details.into());
         audit::describe(|record| record.add(named(&call.call_id, &call.door)));
