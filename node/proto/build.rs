@@ -33,7 +33,7 @@ const LEFT_OUT: [(&str, &str); 2] = [
     (
         "skip",
         "SessionSummary.awaited_calls NodeStatus.problems TokenInfo.renewable_until_unix_ms Budget.unpriced ClusterStatus.shards \
-        ConflictReport.missing_paths ConflictReport.reported_unix_ms",
+        TokenInfo.frees_name ConflictReport.missing_paths ConflictReport.reported_unix_ms",
     ),
     (
         "skip_serializing_if = \"crate::is_default\"",

@@ -27,6 +27,10 @@ fn an_export_is_verified_without_the_cluster_also_by_another_reader() -> Result<
         let shown = elsewhere.run(["show", "audit", "--keys"])?;
         Ok(shown.stderr.contains("its cosigning key is missing"))
     })?;
+    wait_until("an export names it, too", WITHIN, || {
+        let exported = elsewhere.run(["export", "audit", "without-n1"])?;
+        Ok(exported.stderr.contains("its cosigning key is missing"))
+    })?;
     company.cluster.nodes[0].restart()?;
     let made = &company.records("--action token.create")?[1];
     let id = text(&made["id"])?;
@@ -172,6 +176,34 @@ fn erasure_takes_the_content_and_leaves_the_proof() -> Result<()> {
         crate::security::harness::WITHIN,
         || Ok(company.records("--action erasure.started")?.len() == 1),
     )?;
+    Ok(())
+}
+
+#[test]
+fn a_hold_on_a_fork_reaches_beyond_an_erased_ancestor() -> Result<()> {
+    let company = Company::start(1, "")?;
+    let (admin, bo) = (&company.admin, company.person("bo", "developer")?);
+    admin.ends(0, "explain code lib/shop.ex")?;
+    let root = admin.last_session()?;
+    bo.ends(0, "explain code lib/shop.ex")?;
+    let unrelated = bo.last_session()?;
+    let fork = |of: &str| text(&admin.json(&format!("fork session {of} --at 0"))?["session_id"]);
+    let erase =
+        |code: i32, id: &str| admin.ends(code, &format!("erase session {id} --reason asked --yes"));
+    let grandparent = fork(&root)?;
+    let parent = fork(&grandparent)?;
+    let (held, sibling) = (fork(&parent)?, fork(&parent)?);
+    let child = fork(&held)?;
+    erase(0, &parent)?;
+    admin.ends(0, &format!("create hold case-1 --session {held}"))?;
+    for protected in [&root, &grandparent, &held] {
+        assert_has(&erase(1, protected)?, "legal hold \"case-1\"");
+    }
+    for free in [&sibling, &child, &unrelated] {
+        erase(0, free)?;
+    }
+    admin.ends(0, "remove hold case-1")?;
+    erase(0, &root)?;
     Ok(())
 }
 

@@ -131,6 +131,21 @@ fn a_login_is_renewed_silently_and_follows_the_provider() -> Result<()> {
 }
 
 #[test]
+fn revoking_a_users_tokens_frees_the_name_after_a_logout() -> Result<()> {
+    let (provider, company) = IdentityProvider::start(1, "")?;
+    let ana = company.admin.clone().with_token(None);
+    assert_has(&login(&ana, "ana", "")?, "logged in");
+    ana.ends(0, "logout")?;
+    provider.set(&json!({"twin": account("ana", "elixir")}))?;
+    assert_has(&login(&ana, "twin", "")?, "another account");
+    let revoke = "revoke tokens --user ana@example.com";
+    company.admin.ends(0, revoke)?;
+    assert_has(&company.admin.ends(1, revoke)?, "found no token");
+    assert_has(&login(&ana, "twin", "")?, "logged in as ana@example.com (");
+    Ok(())
+}
+
+#[test]
 fn a_login_ends_at_its_time_however_often_it_is_renewed() -> Result<()> {
     let (_provider, company) = IdentityProvider::start(1, "token_ms = 4000\nlogin_ms = 6000")?;
     let ana = company.admin.with_token(None);

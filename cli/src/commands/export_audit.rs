@@ -4,6 +4,7 @@ use super::verify_audit::with_export;
 use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
+use crate::output::printable;
 use aiex_audit::{REPLACED_KEY, TILE_WIDTH, TileWriter, TreeHead, Verified, VerifiedRecord};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{ReadAuditRequest, ShowAuditReply, ShowAuditRequest};
@@ -16,10 +17,10 @@ use std::path::Path;
 pub(super) const OWN_KEYS: &str = "keys";
 
 pub(super) fn run(invocation: &Invocation, directory: &Path) -> Result<Exit, Error> {
-    let (_, verified) = new_directory(&invocation.environment.cwd.join(directory), |root| {
+    let (shown, verified) = new_directory(&invocation.environment.cwd.join(directory), |root| {
         export(invocation, root, |_| {})
     })?;
-    let document = json!({"directory": directory.to_string_lossy(), "records": verified.records, "destroyed": verified.destroyed});
+    let document = json!({"directory": directory.to_string_lossy(), "records": verified.records, "destroyed": verified.destroyed, "absent_nodes": shown.absent_nodes});
     invocation.output.either(&document, |_| {
         format!(
             "{} records are in {}",
@@ -93,6 +94,7 @@ pub(super) fn export(
         Ok(shown)
     })?;
     invocation.output.rest();
+    warn_of_absent_nodes(invocation, &shown);
     write(&root.join(OWN_KEYS), (key_file(&shown) + "\n").as_bytes())?;
     let verified = with_export(
         root,
@@ -114,6 +116,15 @@ pub(super) fn write(path: &Path, bytes: &[u8]) -> Result<(), Error> {
         .map_or(Ok(()), fs::create_dir_all)
         .and_then(|()| fs::write(path, bytes));
     written.map_err(|error| Error::file("write", path, &error))
+}
+
+/// Names the nodes whose keys and cosignatures `shown` lacks.
+pub(super) fn warn_of_absent_nodes(invocation: &Invocation, shown: &ShowAuditReply) {
+    for node in &shown.absent_nodes {
+        invocation.output.warn(&printable(&format!(
+            "node {node} did not answer, so its cosigning key is missing; run this again when it is up"
+        )));
+    }
 }
 
 /// The public keys as `verify audit` reads them.

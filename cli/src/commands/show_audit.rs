@@ -12,11 +12,7 @@ use serde_json::json;
 pub(super) fn run(invocation: &Invocation, only_keys: bool) -> Result<Exit, Error> {
     let shown =
         invocation.call(async |client| Ok(client.show_audit(ShowAuditRequest {}).await?))?;
-    for node in &shown.absent_nodes {
-        invocation.output.warn(&printable(&format!(
-            "node {node} did not answer, so its cosigning key is missing; run this again when it is up"
-        )));
-    }
+    super::export_audit::warn_of_absent_nodes(invocation, &shown);
     let records: u64 = shown
         .checkpoints
         .iter()

@@ -34,7 +34,11 @@ impl TokenFreshness {
         }
     }
 
-    async fn check(&self) -> Result<(), Refusal> {
+    /// Waits until this node knows what the cluster has committed.
+    ///
+    /// # Errors
+    /// When no quorum has confirmed that in time.
+    pub async fn check(&self) -> Result<(), Refusal> {
         let is_fresh =
             |confirmed: &Option<Instant>| confirmed.is_some_and(|at| at.elapsed() < self.limit);
         if is_fresh(&self.confirmed.borrow())

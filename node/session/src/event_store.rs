@@ -122,7 +122,7 @@ pub enum StoreError {
 
 /// Appends and reads sessions. Acknowledged means fsynced on a quorum.
 ///
-/// Every implementation passes [`crate::contract`]. A repeat is recognised before the expected number
+/// Every implementation passes `store_suite`. A repeat is recognised before the expected number
 /// is compared, among the last [`crate::DEDUPE_REQUESTS_MAX`] requests of the session.
 pub trait EventStore: Send + Sync + 'static {
     /// Claims the session for this node. From the answer on no older owner can write it, so what is read after it stays

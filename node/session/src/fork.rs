@@ -124,7 +124,8 @@ impl Recorder {
     }
 }
 
-pub(crate) fn is_header(event: &Event) -> bool {
+/// True for an event that is about the session itself, and that a fork therefore leaves out.
+pub fn is_header(event: &Event) -> bool {
     matches!(
         event,
         Event::SessionCreated { .. }

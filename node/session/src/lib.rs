@@ -50,7 +50,7 @@ pub use export::{
     EXPORT_FORMAT, EXPORT_LINE_BYTES_MAX, EXPORT_VERSION, ImportError, SessionDocument, export,
     export_header, export_lines, import,
 };
-pub use fork::{Forking, Recorder, fork};
+pub use fork::{Forking, Recorder, fork, is_header};
 pub use memory_store::MemoryStore;
 pub use projections::{
     ChangeKind, ChangedFile, FileChanges, ModelUsage, Projection, SessionSummary, Spending, Step,

@@ -238,6 +238,7 @@ fn token_to_wire(record: TokenRecord) -> v1::TokenInfo {
         created_unix_ms: record.created_unix_ms,
         expires_unix_ms: record.expires_unix_ms,
         revoked: record.revoked,
+        frees_name: record.sign_on.as_ref().is_some_and(|it| it.frees_name),
         renewable_until_unix_ms: record.sign_on.map_or(0, |it| it.ends_unix_ms),
     }
 }

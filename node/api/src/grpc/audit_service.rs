@@ -257,7 +257,10 @@ async fn refuse_if_held(services: &Services, session: SessionId) -> Result<(), R
     hold_of(services, session).await?.map_or(Ok(()), |hold| {
         let mut message = format!("the legal hold {:?} protects this session", hold.name);
         if !hold.session_id.is_empty() && hold.session_id != session.to_string() {
-            message += &format!(", as it has audit records of its fork {}", hold.session_id);
+            message += &format!(
+                ", as it may have audit records of events that the fork {} inherited",
+                hold.session_id
+            );
         }
         Err(Refusal::new(
             ErrorCode::Conflict,

@@ -163,7 +163,7 @@ impl TokenDirectory {
             return Err(Refusal::new(
                 ErrorCode::PermissionDenied,
                 message,
-                "an administrator can release the user name by revoking all of that user's logins, including expired ones",
+                "an administrator can release the user name: aiex revoke tokens --user NAME",
             ));
         }
         Ok(logins)
