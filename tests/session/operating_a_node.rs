@@ -207,3 +207,18 @@ fn a_users_budget_holds_for_a_provider_behind_the_route_offline() -> Result<()> 
     ensure!(calls == 1, "{calls} calls reached the provider");
     Ok(())
 }
+
+#[test]
+fn draining_the_only_node_warns_by_any_of_its_names() -> Result<()> {
+    let world = World::shop()?;
+    for name in ["n1", "1"] {
+        let drained = world.run(&["drain", "node", name])?;
+        ensure!(
+            !drained.expect(0)?.contains("handing over")
+                && drained.stderr.contains("n1 is the only node"),
+            "{}",
+            drained.transcript()
+        );
+    }
+    Ok(())
+}

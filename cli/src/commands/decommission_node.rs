@@ -1,5 +1,6 @@
 //! `aiex decommission node ID`
 
+use super::drain_node::cluster_and_id;
 use crate::args::DecommissionNode;
 use crate::error::Error;
 use crate::exit_code::Exit;
@@ -25,16 +26,15 @@ pub(super) fn run(invocation: &Invocation, args: DecommissionNode) -> Result<Exi
     };
     invocation.call(async |client| {
         client.decommission_node(request).await?;
-        if let Some(warning) = client
-            .show_cluster(Default::default())
-            .await
-            .ok()
-            .and_then(|it| it.removal_warning(&id))
+        let seen = cluster_and_id(&client, &id).await;
+        if let Some((cluster, node_id)) = &seen
+            && let Some(warning) = cluster.removal_warning(node_id)
         {
             invocation.output.warn(&warning);
         }
+        let node_id = seen.map_or_else(|| id.clone(), |(_, node_id)| node_id);
         match wait {
-            true => gone(&client, &id, &invocation.output).await,
+            true => gone(&client, &node_id, &invocation.output).await,
             false => Ok(()),
         }
     })?;

@@ -1,4 +1,6 @@
 //! A result that lacks shards says so three times: in its JSON, on stderr, and by its exit code.
+//!
+//! A backup with `--allow-incomplete` exits with 0, because that result was asked for.
 
 use crate::error::Error;
 use crate::exit_code::Exit;

@@ -30,7 +30,7 @@ pub(super) fn inspection(node: &InspectNodeReply) -> Value {
     };
     json!({
         "node_id": node.node_id, "memory": node.memory, "slow_calls": node.slow_calls,
-        "cpu": folded(&node.cpu), "heap": folded(&node.heap),
+        "cpu": folded(&node.cpu), "heap": folded(&node.heap), "heap_undercounted": node.heap_undercounted,
     })
 }
 

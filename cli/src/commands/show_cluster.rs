@@ -39,6 +39,9 @@ fn text(cluster: &ClusterStatus, theme: Theme) -> String {
         other => theme.bad(other),
     }];
     lines.extend(cluster.reasons.iter().map(|reason| format!("  {reason}")));
+    if cluster.health == "healthy" {
+        lines.extend(cluster.size_warning().map(|warning| format!("  {warning}")));
+    }
     if !cluster.quorum {
         let node = &cluster.answered_by;
         lines.push(format!("  showing the last state known to {node}"));
@@ -50,12 +53,16 @@ fn text(cluster: &ClusterStatus, theme: Theme) -> String {
         ("cluster", cluster.cluster_id.clone()),
         ("shards", cluster.shards_total.to_string()),
     ];
-    facts.extend((cluster.replicas > 0).then(|| ("replicas wanted", cluster.replicas.to_string())));
-    facts.extend(
-        cluster
-            .tolerance()
-            .map(|tolerance| ("tolerates", tolerance)),
-    );
+    if !cluster.is_standalone() {
+        facts.extend(
+            (cluster.replicas > 0).then(|| ("replicas wanted", cluster.replicas.to_string())),
+        );
+        facts.extend(
+            cluster
+                .tolerance()
+                .map(|tolerance| ("tolerates", tolerance)),
+        );
+    }
     for (name, shards) in [
         ("no leader", &cluster.shards_without_leader),
         ("under-replicated", &cluster.shards_under_replicated),
@@ -136,5 +143,29 @@ placement      epoch 7
 feature level  1";
         assert_eq!(text(&cluster, Theme::default()), expected);
         assert_eq!(exit(&cluster), Exit::Unreachable);
+    }
+
+    #[test]
+    fn two_nodes_are_told_their_risk_and_a_standalone_node_is_not() {
+        let mut cluster = ClusterStatus {
+            health: "healthy".to_owned(),
+            quorum: true,
+            replicas: 3,
+            failures_tolerated: Some(0),
+            nodes: vec![node("n1", "up", 1), node("n2", "up", 1)],
+            ..ClusterStatus::default()
+        };
+        let shown = text(&cluster, Theme::default());
+        assert!(
+            shown.starts_with("healthy\n  with 2 of the 3 nodes"),
+            "{shown}"
+        );
+        assert_eq!(exit(&cluster), Exit::Done);
+        cluster.nodes.truncate(1);
+        let shown = text(&cluster, Theme::default());
+        assert!(
+            shown.starts_with("healthy\n\n") && !shown.contains("tolerates"),
+            "{shown}"
+        );
     }
 }

@@ -32,13 +32,20 @@ pub(super) fn run(invocation: &Invocation, args: ShowNode) -> Result<Exit, Error
         .cwd
         .join(args.output.unwrap_or_else(named));
     let sum = |stacks: &[ProfileStack]| stacks.iter().map(|stack| stack.weight).sum::<u64>();
+    let mut about = "about";
+    if node.heap_undercounted {
+        about = "more than";
+        invocation.output.warn(
+            "the heap exceeds the profile's limit of about 3 GiB, so the figures of its parts are too low",
+        );
+    }
     let graphs = [
         (
             format!("CPU: {} samples in {} s", sum(&node.cpu), args.seconds),
             &node.cpu[..],
         ),
         (
-            format!("Heap: about {} in use", bytes(sum(&node.heap))),
+            format!("Heap: {about} {} in use", bytes(sum(&node.heap))),
             &node.heap,
         ),
     ];

@@ -27,6 +27,7 @@ pub(crate) async fn inspect(
     status_metrics::refresh(services).await;
     let resident = services.vitals().rss_bytes;
     let heap = blocking(|| Ok(aiex_profile::live_heap())).await?;
+    let heap_undercounted = aiex_profile::is_heap_undercounted();
     let mut cpu = Stacks::new();
     if cpu_seconds > 0 {
         let profiler = blocking(CpuProfiler::start).await?;
@@ -39,6 +40,7 @@ pub(crate) async fn inspect(
         memory: memory(&heap, resident),
         cpu: to_wire(cpu),
         heap: to_wire(heap),
+        heap_undercounted,
         slow_calls: slow_calls::list(),
         metrics: services.metrics.render(),
     })

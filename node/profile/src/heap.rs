@@ -16,6 +16,8 @@ const FRAMES: usize = 40;
 /// The table of samples. One whose bucket is full is left out, which begins to matter above 3 GiB.
 const BUCKETS: usize = 2048;
 const SLOTS: usize = 4;
+/// Full buckets from which a profile counts as too low: one new sample in twenty is then left out.
+const FULL_BUCKETS_MAX: usize = BUCKETS / 20;
 
 struct HeapSample {
     bytes: AtomicUsize,
@@ -161,4 +163,31 @@ pub fn live_heap() -> Stacks {
     }
     backtrace::clear_symbol_cache();
     stacks
+}
+
+/// Says whether the table of samples is so full that [`live_heap`] undercounts: from about 3 GiB of small allocations.
+pub fn is_heap_undercounted() -> bool {
+    let full = OCCUPIED
+        .iter()
+        .filter(|samples| usize::from(samples.load(Relaxed)) >= SLOTS);
+    full.count() >= FULL_BUCKETS_MAX
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_table_is_told_until_it_empties() {
+        let addresses = (1..=BUCKETS * SLOTS).map(|block| block * 4096);
+        assert!(!is_heap_undercounted());
+        for address in addresses.clone() {
+            sample(address, INTERVAL);
+        }
+        assert!(is_heap_undercounted());
+        for address in addresses {
+            freed(std::ptr::without_provenance_mut(address));
+        }
+        assert!(!is_heap_undercounted());
+    }
 }

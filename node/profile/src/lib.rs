@@ -8,7 +8,7 @@ mod heap;
 
 pub use allocation_count::{Allocations, allocations};
 pub use cpu::{CpuProfiler, Error};
-pub use heap::{SamplingAllocator, live_heap};
+pub use heap::{SamplingAllocator, is_heap_undercounted, live_heap};
 use std::collections::BTreeMap;
 
 /// Weights by call stack, the outermost function first.

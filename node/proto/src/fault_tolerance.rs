@@ -2,9 +2,41 @@
 
 use crate::v1::{ClusterStatus, ShardStatus};
 
+/// What a node before 0.5.0 wants for each shard, without saying it.
+const DEFAULT_REPLICAS: u32 = 3;
+
 impl ClusterStatus {
+    /// Whether this is one node without a peer port, such as a private node.
+    pub fn is_standalone(&self) -> bool {
+        matches!(&self.nodes[..], [only] if only.peer_address.is_empty())
+    }
+
+    /// For a cluster with fewer nodes than replicas, which is healthy all the same. A standalone node gets none.
+    pub fn size_warning(&self) -> Option<String> {
+        let replicas = self.replicas.max(DEFAULT_REPLICAS) as usize;
+        let nodes = self.nodes.len();
+        if nodes >= replicas || self.is_standalone() {
+            return None;
+        }
+        let loss = if nodes < 3 { "a node" } else { "two nodes" };
+        Some(format!(
+            "with {nodes} of the {replicas} nodes that its replicas need, the cluster does not survive the loss of {loss}; add {}",
+            replicas - nodes
+        ))
+    }
+
+    /// Whether no other node could take over from `node`.
+    pub fn is_only_node(&self, node: &str) -> bool {
+        matches!(&self.nodes[..], [only] if only.node_id == node)
+    }
+
     /// For a node that is drained, which is done before it is stopped.
     pub fn stop_warning(&self, node: &str) -> Option<String> {
+        if self.is_only_node(node) {
+            return Some(format!(
+                "{node} is the only node, so it keeps leading its shards, and stopping it makes all sessions unavailable"
+            ));
+        }
         let held = self
             .shards
             .iter()
@@ -68,8 +100,13 @@ impl ClusterStatus {
         (others.count() < 3).then(|| format!("without {node}, fewer than three live nodes remain, so the cluster tolerates no failure; add a node"))
     }
 
-    /// The other nodes that a decommission of `node` may be waiting for.
+    /// What a decommission of `node` may be waiting for.
     pub fn removal_obstacle(&self, node: &str) -> Option<String> {
+        if self.paused {
+            return Some(format!(
+                "shard moves are paused, so {node} cannot leave; resume them with: aiex set cluster --moves on"
+            ));
+        }
         let silent = self.suspects.iter().map(String::as_str);
         let names = Vec::from_iter(silent.filter(|it| *it != node)).join(", ");
         (!names.is_empty()).then(|| format!("no answer from {names}, so the shards of {node} may be unable to move; start what is down, or see: aiex show cluster"))
@@ -119,5 +156,32 @@ mod tests {
         assert!(cluster.removal_warning("n1").is_some() && cluster.removal_warning("n2").is_none());
         assert!(cluster.removal_obstacle("n1").unwrap().contains("from n2,"));
         assert_eq!(cluster.removal_obstacle("n2"), None);
+        cluster.paused = true;
+        assert!(cluster.removal_obstacle("n2").unwrap().contains("paused"));
+    }
+
+    #[test]
+    fn too_few_nodes_are_told_unless_one_stands_alone() {
+        let warning = |nodes: usize, replicas: u32, peer_address: &str| {
+            let node = NodeStatus {
+                peer_address: peer_address.to_owned(),
+                ..Default::default()
+            };
+            let cluster = ClusterStatus {
+                nodes: vec![node; nodes],
+                replicas,
+                ..Default::default()
+            };
+            cluster.size_warning()
+        };
+        for (nodes, replicas, end) in [
+            (1, 3, "loss of a node; add 2"),
+            (2, 0, "loss of a node; add 1"),
+            (4, 5, "loss of two nodes; add 1"),
+        ] {
+            let told = warning(nodes, replicas, "a:7401").unwrap();
+            assert!(told.ends_with(end), "{told}");
+        }
+        assert_eq!([warning(1, 3, ""), warning(3, 3, "a:7401")], [None, None]);
     }
 }
