@@ -12,6 +12,7 @@ use std::path::Path;
 pub(crate) use failed_checks::state_of_checks;
 
 const TEXT_CHARS_MAX: usize = 3_000;
+const TRUNCATED: &str = " [truncated]";
 
 #[derive(Debug, Default)]
 pub struct PullFeedback {
@@ -130,11 +131,42 @@ impl PullFeedback {
         self.unread
             .extend((count > 0).then(|| format!("{count} {what}{plural} {why}")));
     }
+
+    /// Names what the remaining comments and checks have lost for their length. Comes after all else is left out.
+    pub fn name_truncated(&mut self) {
+        let is_cut =
+            |text: &str| text.chars().count() > TEXT_CHARS_MAX && text.ends_with(TRUNCATED);
+        let comments = self.comments.iter();
+        let counts = [
+            (
+                comments
+                    .clone()
+                    .filter(|comment| is_cut(&comment.text))
+                    .count(),
+                "comment",
+            ),
+            (
+                comments.filter(|comment| is_cut(&comment.hunk)).count(),
+                "code excerpt",
+            ),
+            (
+                self.checks
+                    .iter()
+                    .filter(|check| is_cut(&check.text))
+                    .count(),
+                "check description",
+            ),
+        ];
+        for (count, what) in counts {
+            let why = format!("in full, but only the first {TEXT_CHARS_MAX} characters");
+            self.leave_out(count, what, &why);
+        }
+    }
 }
 
 fn cut(text: &str) -> String {
     let mark = if text.chars().count() > TEXT_CHARS_MAX {
-        " [truncated]"
+        TRUNCATED
     } else {
         ""
     };

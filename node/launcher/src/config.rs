@@ -219,15 +219,19 @@ impl Config {
         })
     }
 
-    /// The forge of a Git remote, and the repository's address there.
+    /// The first forge of a Git remote that one of a person's teams may use, and the repository's address there.
     ///
     /// # Errors
-    /// When the team has none for it.
-    pub fn forge_for(&self, remote: &str, team: &str) -> Result<(&ForgeConfig, String), Obstacle> {
+    /// When there is none.
+    pub fn forge_for(
+        &self,
+        remote: &str,
+        teams: &[String],
+    ) -> Result<(&ForgeConfig, String), Obstacle> {
         let mut open = self
             .forge
             .iter()
-            .filter(|it| it.teams.is_empty() || it.teams.iter().any(|it| it == team));
+            .filter(|it| it.teams.is_empty() || it.teams.iter().any(|team| teams.contains(team)));
         open.find_map(|forge| Some((forge, repository_url(remote, &forge.url)?)))
             .ok_or_else(|| Obstacle {
                 cause: format!(

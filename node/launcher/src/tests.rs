@@ -172,3 +172,17 @@ fn time_in_a_queue_does_not_count_against_the_start() {
         matches!(step(0, |_| {}, &LaunchState::Queued, day), SupervisorStep::Move(RowStage::Launched(it)) if it.at_unix_ms == day)
     );
 }
+
+#[test]
+fn a_forge_is_open_to_each_of_a_persons_teams() {
+    let forge =
+        json!({"url": "https://git.test/acme", "kind": "github", "token": "t", "teams": ["shop"]});
+    let config: Config = serde_json::from_value(json!({"forge": [forge]})).unwrap();
+    let is_open = |teams: [&str; 2]| {
+        config
+            .forge_for("https://git.test/acme/app", &teams.map(str::to_owned))
+            .is_ok()
+    };
+    assert!(is_open(["billing", "shop"]));
+    assert!(!is_open(["billing", "search"]));
+}

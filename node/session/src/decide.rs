@@ -7,6 +7,7 @@ mod plan_rules;
 mod team_rules;
 mod turn_rules;
 
+pub(crate) use background_rules::end_imported_task;
 pub use background_rules::{check_assigned, check_not_sent, decide_background};
 pub use note_rules::NOTE_BYTES_MAX;
 pub use plan_rules::decide_plan;

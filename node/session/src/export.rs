@@ -3,6 +3,7 @@
 //! Each line carries a check of its own bytes, so that damage is found and named by its line.
 
 use crate::codec::decode_value;
+use crate::decide::end_imported_task;
 use crate::error::Error;
 use crate::fork::Recorder;
 use crate::state::State;
@@ -56,23 +57,18 @@ pub struct SessionDocument {
 }
 
 impl SessionDocument {
-    /// The events as a session that can go on here: a turn that ran when the file was written is
-    /// cancelled, because its tool calls belong to another session.
+    /// The events as a session that can go on here: a turn or a worker's task that ran when the file was written is
+    /// cancelled, because its tool calls and its worker belong to another session.
     pub fn settled(mut self, by: &Recorder) -> Vec<Recorded> {
-        if let Some(turn) = State::replay(&self.events).turn {
+        let mut state = State::replay(&self.events);
+        if let Some(turn) = state.turn.as_ref().map(|turn| turn.number) {
             let end = TurnEnd::Cancelled {
                 reason: "the turn was still running when the session was exported".to_owned(),
             };
-            let seq = self.events.last().map_or(1, |event| event.seq + 1);
-            self.events.push(Recorded {
-                seq,
-                at_unix_ms: by.at_unix_ms,
-                actor: by.actor.clone(),
-                event: Event::TurnFinished {
-                    turn: turn.number,
-                    end,
-                },
-            });
+            state.evolve(&self.append(Event::TurnFinished { turn, end }, by));
+        }
+        for event in end_imported_task(&state) {
+            self.append(event, by);
         }
         self.events
     }
@@ -83,6 +79,17 @@ impl SessionDocument {
             Some(Event::SessionCreated { forked_from, .. }) => *forked_from,
             _ => None,
         }
+    }
+
+    fn append(&mut self, event: Event, by: &Recorder) -> Recorded {
+        let recorded = Recorded {
+            seq: self.events.last().map_or(1, |last| last.seq + 1),
+            at_unix_ms: by.at_unix_ms,
+            actor: by.actor.clone(),
+            event,
+        };
+        self.events.push(recorded.clone());
+        recorded
     }
 }
 

@@ -127,14 +127,11 @@ async fn ask_about_all(services: &Services, memory: &mut PollMemory) -> Result<(
     let share = all.len().div_ceil(here.len().max(1)) as u32;
     memory.notices.keep_only(&all);
     let missed_before = std::mem::take(&mut memory.missed);
-    for ((repository, team), tasks) in by_repository {
+    for ((repository, teams), tasks) in by_repository {
         memory.missed.extend(tasks.iter().map(|task| task.session));
-        if let Err(cause) = ask_forge(services, (&repository, &team), &tasks, share, memory).await {
-            tracing::warn!(
-                repository,
-                cause,
-                "could not read the state of pull requests"
-            );
+        let asked = ask_forge(services, (&repository, &teams[..]), &tasks, share, memory).await;
+        if let Err(cause) = asked {
+            tracing::warn!(repository, cause, "could not read pull requests");
         }
         for task in &tasks {
             // a single failure would send each task's webhook twice, for nothing
@@ -153,12 +150,12 @@ fn is_of_worker(tree: &LiveTree) -> bool {
             .is_some_and(|it| it.to_string() == tree.key.executor_id)
 }
 
-/// With its repository and its team.
+/// With its repository, and those of its driver's teams that decide the forge.
 async fn open_task(
     services: &Services,
     session: SessionId,
     status: &BackgroundStatus,
-) -> Option<((String, String), OpenTask)> {
+) -> Option<((String, Vec<String>), OpenTask)> {
     let work = status
         .work()
         .filter(|_| status.pull().is_none_or(|it| it.state == PullState::Open))?;
@@ -183,13 +180,16 @@ async fn open_task(
         .filter(|_| !is_archived)?
         .repository
         .clone();
-    Some(((repository, rows::team_of(services, &status.driver)), task))
+    let forges = &services.workers.config.forge;
+    let mut teams = rows::teams_of(services, &status.driver);
+    teams.retain(|team| forges.iter().any(|forge| forge.teams.contains(team)));
+    Some(((repository, teams), task))
 }
 
 /// This node has one of `share` parts of the cluster's requests.
 async fn ask_forge(
     services: &Services,
-    (repository, team): (&str, &str),
+    (repository, teams): (&str, &[String]),
     tasks: &[OpenTask],
     share: u32,
     memory: &mut PollMemory,
@@ -197,7 +197,7 @@ async fn ask_forge(
     let (forge, url) = services
         .workers
         .config
-        .forge_for(repository, team)
+        .forge_for(repository, teams)
         .map_err(|it| it.cause)?;
     let token = services.workers.read_secret(&forge.token).await?;
     let repository = forge.signed_in(url, token).await.map_err(|it| it.message)?;

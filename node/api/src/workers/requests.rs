@@ -131,6 +131,13 @@ async fn check_change(
         BackgroundChange::Publish { .. } if let Some(work) = before.work() => {
             project_of(services, user, work.request.remote.as_ref()).map(drop)
         }
+        // the sender may have been somebody else, or the session imported
+        BackgroundChange::Ask { .. } => before
+            .work()
+            .filter(|work| work.request.publish.is_some())
+            .map_or(Ok(()), |work| {
+                project_of(services, user, work.request.remote.as_ref()).map(drop)
+            }),
         _ => Ok(()),
     }
 }
@@ -162,7 +169,7 @@ pub(crate) async fn check_request(
         }
     }
     if let Some(remote) = &mut request.remote
-        && let Ok((_, url)) = config.forge_for(&remote.repository, &rows::team_of(services, user))
+        && let Ok((_, url)) = config.forge_for(&remote.repository, &rows::teams_of(services, user))
     {
         remote.repository = url;
     }
@@ -284,7 +291,7 @@ pub(crate) fn project_of(
     let (_, url) = services
         .workers
         .config
-        .forge_for(&remote.repository, &rows::team_of(services, user))
+        .forge_for(&remote.repository, &rows::teams_of(services, user))
         .map_err(refusal)?;
     let project = url.split_once("://").unwrap_or_default().1;
     if services.security.policy.is_closed(user, project) {

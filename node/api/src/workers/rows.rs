@@ -36,12 +36,18 @@ pub(super) async fn list(services: &Services) -> Result<Vec<StoredRow>, Refusal>
         .collect())
 }
 
-pub(super) fn team_of(services: &Services, user: &str) -> String {
-    services
-        .security
-        .policy
-        .team_of(user)
-        .unwrap_or_else(|| format!("user:{user}"))
+/// Never empty: somebody in no team is a team of their own.
+pub(super) fn teams_of(services: &Services, user: &str) -> Vec<String> {
+    let mut teams = Vec::from_iter(services.security.policy.teams_of(user));
+    if teams.is_empty() {
+        teams.push(format!("user:{user}"));
+    }
+    teams
+}
+
+/// The one team in whose queue and namespace a person's workers run.
+fn team_of(services: &Services, user: &str) -> String {
+    teams_of(services, user).swap_remove(0)
 }
 
 /// Writes the session's row before the event that asks for work. One who `may_lose` a race for the task replaces nobody yet.

@@ -245,6 +245,8 @@ impl<'s> Supervised<'s> {
         let Some(work) = self.status.work() else {
             return Ok(());
         };
+        // a node that has just started does not know the teams yet
+        self.services.security.freshness.check().await?;
         let Some(token) = tokens
             .mint_for_worker(
                 &row.user,
@@ -312,8 +314,9 @@ impl<'s> Supervised<'s> {
             .as_ref()
             .filter(|_| job != WorkerJob::Tools)
         {
+            let teams = rows::teams_of(self.services, &self.stored.row.user);
             let (known, url) = config
-                .forge_for(&remote.repository, &self.stored.row.team)
+                .forge_for(&remote.repository, &teams)
                 .map_err(|it| it.cause)?;
             forge = Some(ForgeAccess {
                 kind: json!(known.kind),

@@ -173,6 +173,13 @@ pub fn check_assigned(state: &State, executor_id: &str) -> Result<(), Rejection>
     }
 }
 
+/// Puts the task of an imported session to rest, as no worker follows it here. Its files stay. Its turn must have ended.
+pub(crate) fn end_imported_task(state: &State) -> Vec<Event> {
+    let mut events = release(state, "it belongs to the exported session");
+    events.extend(cancel(state).into_iter().filter(|event| !is_release(event)));
+    events
+}
+
 fn send(state: &State, mut request: Box<WorkerRequest>, read_at: Seq) -> Decided {
     check_id("request id", &request.request_id)?;
     if let Some(work) = state

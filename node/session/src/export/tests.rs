@@ -2,6 +2,7 @@
 
 use super::{SessionDocument, check_of, export, import};
 use crate::{Content, Error, Event, Recorded, Recorder, SessionId, Task, TurnEnd};
+use aiex_contract::background::{BackgroundEvent, BackgroundPhase, WorkerJob, WorkerRequest};
 
 fn session() -> SessionId {
     SessionId::from_bytes([3; 16])
@@ -219,4 +220,43 @@ fn a_running_turn_is_cancelled_when_it_settles_elsewhere() {
     ));
     let state = crate::State::replay(&settled);
     assert_eq!((state.status, state.head), (crate::Status::Idle, 4));
+}
+
+#[test]
+fn a_task_that_was_being_checked_comes_to_rest_with_its_files() {
+    let by = Recorder {
+        owner: "ana".to_owned(),
+        actor: "user:ana".to_owned(),
+        at_unix_ms: 2_000,
+    };
+    let mut request = Box::new(WorkerRequest {
+        tree: "sent".to_owned(),
+        ..WorkerRequest::default()
+    });
+    request.terms.has_result = true;
+    let later = vec![
+        Event::Background(BackgroundEvent::WorkerRequested { request }),
+        Event::Background(BackgroundEvent::ExecutorAssigned {
+            epoch: 1,
+            executor_id: "w".to_owned(),
+            job: WorkerJob::Tools,
+        }),
+        Event::TurnFinished {
+            turn: 1,
+            end: TurnEnd::Completed,
+        },
+    ];
+    let document = SessionDocument {
+        session: session(),
+        events: [events(), Recorded::sequence(3, 1_000, "node", later)].concat(),
+    };
+    let status_of = |events: &[Recorded]| crate::State::replay(events).background_status(false);
+    assert_eq!(status_of(&document.events).needs, Some(WorkerJob::Tools));
+    let status = status_of(&document.settled(&by));
+    assert_eq!(
+        (status.phase, status.needs),
+        (BackgroundPhase::Cancelled, None)
+    );
+    let work = status.work().unwrap();
+    assert!(work.tree == "sent" && work.executor.is_none());
 }
