@@ -7,7 +7,7 @@ use aiex_contract::{
     AskOptions, Event, Obstacle, StopReason, TurnEnd, Usage, Verdict, VerdictOutcome, text_of,
 };
 use aiex_proto::code::ErrorCode;
-use aiex_tool_calls::RunTests;
+use aiex_tool_calls::{RunSubtask, RunTests};
 pub use replies::Replies;
 use serde::Serialize;
 use std::collections::{BTreeSet, HashMap};
@@ -49,6 +49,8 @@ pub struct Progress {
     unrun_tests: Option<Obstacle>,
     /// Those of subtasks too.
     pub replies: Replies,
+    /// The cost with subtasks, also with those before a resume; `None` once a model had no price.
+    pub(crate) spent_micro_usd: Option<u64>,
     /// What a subtask inherits: the route, and the options without images.
     pub(crate) asked: (String, AskOptions),
 }
@@ -136,6 +138,7 @@ impl Progress {
             own_verdicts: HashMap::new(),
             unrun_tests: None,
             replies: Replies::default(),
+            spent_micro_usd: Some(0),
             asked: Default::default(),
         }
     }
@@ -193,8 +196,26 @@ impl Progress {
             return false;
         }
         self.replies.apply(event);
+        self.note_cost(event);
         self.advance(event);
         true
+    }
+
+    fn note_cost(&mut self, event: &Event) {
+        let is_subtask = |id: &str| self.call(id).is_some_and(|it| it.name == RunSubtask::NAME);
+        let cost = match event {
+            Event::ModelReplied {
+                provider, usage, ..
+            } if provider != "offline" && (usage.has_tokens() || usage.micro_usd.is_some()) => {
+                usage.micro_usd
+            }
+            Event::ToolCallFinished {
+                call_id, output, ..
+            } if is_subtask(call_id) => RunSubtask::micro_usd_of(&output.shown()),
+            _ => return,
+        };
+        let both = self.spent_micro_usd.zip(cost);
+        self.spent_micro_usd = both.map(|(spent, cost)| spent.saturating_add(cost));
     }
 
     fn advance(&mut self, event: &Event) {
@@ -313,15 +334,14 @@ impl Progress {
         &self.report
     }
 
-    /// The route and the options; of the money, what is left.
-    pub(crate) fn for_subtask(&self) -> (String, AskOptions) {
+    /// The route and the options; of the money, what is left. `None` when that is limited and unknown.
+    pub(crate) fn for_subtask(&self) -> Option<(String, AskOptions)> {
         let (model, mut options) = self.asked.clone();
         options.must_pass.clear();
-        options.limits.micro_usd = options
-            .limits
-            .micro_usd
-            .map(|it| it.saturating_sub(self.replies.total().micro_usd.unwrap_or(0)));
-        (model, options)
+        if let Some(left) = &mut options.limits.micro_usd {
+            *left = left.saturating_sub(self.spent_micro_usd?);
+        }
+        Some((model, options))
     }
 
     fn note_last_check(&mut self, call_id: &str, has_run: bool) {

@@ -10,7 +10,7 @@ use aiex_analysis::measurement::{self, Measurement, MeasurementRequest};
 use aiex_executor::tool_host::{Limits, ToolHost};
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::RunTests;
-use aiex_tool_calls::TestReport;
+use aiex_tool_calls::{RunStatus, TestReport};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -156,10 +156,36 @@ async fn run_tests(
 
 fn understood(wanted: &MeasurementRequest, report: TestReport) -> Measurement {
     let mut found = measurement::read(wanted, &report.printed);
-    if found.coverage.is_empty() && found.stopped.is_some() && !report.diagnostics.is_empty() {
-        found.stopped = Some(first_line(&report.diagnostics).to_owned());
+    if found.stopped.as_deref() == Some(measurement::CUT_SHORT)
+        && let Some(cause) = why_cut_short(&report)
+    {
+        found.stopped = Some(cause);
     }
     found
+}
+
+/// Why the results of a measuring run lack their last line.
+fn why_cut_short(report: &TestReport) -> Option<String> {
+    let run = report.runs.first()?;
+    if run.status == RunStatus::TimedOut {
+        let seconds = run.duration_ms / 1_000;
+        return Some(format!("the run reached its time limit, after {seconds} s"));
+    }
+    // the measuring file has one test
+    let test = report.tests.first();
+    let state = test.and_then(|test| test.states.first());
+    let said = match state.map(String::as_str) {
+        Some("passed") => "the results are longer than a run may print, and the rest is missing",
+        Some("excluded" | "skipped") => {
+            "the project's options for ExUnit exclude the measuring test"
+        }
+        Some("failed") => test?.message.as_deref()?,
+        _ => report.diagnostics.as_str(),
+    };
+    let mut lines = said.lines().map(str::trim);
+    let error = lines.find(|line| line.starts_with("** ("));
+    let cause = error.unwrap_or_else(|| first_line(said));
+    (!cause.is_empty()).then(|| cause.to_owned())
 }
 
 /// What a longer text begins with.
@@ -168,4 +194,32 @@ pub(super) fn first_line(text: &str) -> &str {
         .map(str::trim)
         .find(|line| !line.is_empty())
         .unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_run_without_its_last_line_says_why() {
+        for (status, state, expected) in [
+            ("timed_out", "missing", "its time limit, after 120 s"),
+            ("did_not_run", "missing", "** (Mix) no"),
+            ("failed", "failed", "** (EXIT) killed"),
+            ("passed", "excluded", "exclude the measuring test"),
+            ("passed", "passed", "longer than a run may print"),
+        ] {
+            let report = json!({
+                "path": "", "compiled": true, "truncated": false, "diagnostics": "Compiling 9 files\n** (Mix) no",
+                "runs": [{"seed": 0, "status": status, "duration_ms": 120_000}],
+                "tests": [{"module": "", "name": "", "line": 1, "states": [state], "message": "1) test\n  ** (EXIT) killed"}],
+            });
+            let report = serde_json::from_value(report).unwrap();
+            let cause = understood(&MeasurementRequest::default(), report)
+                .stopped
+                .unwrap();
+            assert!(cause.contains(expected), "{cause}");
+        }
+    }
 }

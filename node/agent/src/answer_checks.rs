@@ -14,8 +14,8 @@ use crate::session_actor::told;
 use crate::turn::call_id;
 use aiex_llm::OFFLINE;
 use aiex_session::{
-    Command, ContentBlock, ErrorCode, Message, SessionId, StopReason, Task, ToolCallIntent, Turn,
-    TurnEnd,
+    Command, ContentBlock, ErrorCode, Message, Notes, SessionId, StopReason, Task, ToolCallIntent,
+    Turn, TurnEnd,
 };
 
 use serde_json::json;
@@ -158,11 +158,15 @@ pub(crate) fn settle(
             commands: vec![fail(message)],
         };
     }
-    if by_engine
-        || crate::turn_limits::announced(answer.turn).is_some()
-        || answer.content.iter().any(calls)
-    {
+    if by_engine || answer.content.iter().any(calls) {
         return Settled::default();
+    }
+    let remark = |text| ContentBlock::Text { text };
+    if crate::turn_limits::announced(answer.turn).is_some() {
+        return Settled {
+            remarks: limits_met(answer).into_iter().map(remark).collect(),
+            commands: Vec::new(),
+        };
     }
     if crate::prompt_notes::has_only_notes(answer.content) {
         let call_id = call_id(
@@ -179,14 +183,25 @@ pub(crate) fn settle(
         };
     }
     let objections = objections(answer);
-    let remark = |text| ContentBlock::Text { text };
-    let remarks = objections.iter().filter_map(Objection::to_person);
-    let cut_off = stop_remark(answer).filter(|_| objections != [Objection::OnlyThought]);
-    let remarks = remarks.chain(cut_off).map(remark).collect();
-    Settled {
-        remarks,
-        commands: consequences(answer, &objections, session, limits, default_model),
+    let commands = consequences(answer, &objections, session, limits, default_model);
+    let mut remarks: Vec<String> = objections.iter().filter_map(Objection::to_person).collect();
+    // said once, below the answer that stands
+    if commands.is_empty() {
+        remarks.extend(limits_met(answer));
     }
+    remarks.extend(stop_remark(answer).filter(|_| objections != [Objection::OnlyThought]));
+    Settled {
+        remarks: remarks.into_iter().map(remark).collect(),
+        commands,
+    }
+}
+
+/// Remarks on what was left out of the prompt, and out of the check of names.
+fn limits_met(answer: &Answer<'_>) -> Vec<String> {
+    let names = answer.doubts.check_limit.map(|limit| limit.to_string());
+    let notes = answer.messages.first().and_then(Notes::left_out_of);
+    let met = names.into_iter().chain(notes);
+    met.map(|limit| format!("\n({limit})")).collect()
 }
 
 fn objections(answer: &Answer<'_>) -> Vec<Objection> {

@@ -5,7 +5,7 @@
 use crate::config::Tools;
 use crate::offline_engine::IndexedSources;
 use crate::small_model::{ChangedFiles, SmallModel};
-use aiex_analysis::unfounded;
+use aiex_analysis::{CheckLimit, Unfounded, unfounded};
 use aiex_context::{ProjectIndex, WorkspaceStore};
 use aiex_llm::{ModelRequest, OFFLINE, Reply};
 use aiex_session::{ContentBlock, StopReason, Task, Turn};
@@ -26,6 +26,8 @@ pub(crate) struct Reading {
 pub(crate) struct Doubts {
     /// What it names though the project does not have it.
     pub(crate) unfounded: Vec<String>,
+    /// Why `unfounded` may lack some names.
+    pub(crate) check_limit: Option<CheckLimit>,
     /// Files that stand in it and cannot be written, each with the reason.
     pub(crate) unwritten: Vec<String>,
     /// What the model had to work with.
@@ -71,7 +73,9 @@ impl Reading {
         }
         let explains = matches!(self.task, Task::Explain { .. }) && calls == 0;
         if let Some(index) = explains.then(|| self.index(workspaces)).flatten() {
-            doubts.unfounded = named(&reply.content, &index);
+            let found = named(&reply.content, &index);
+            doubts.unfounded = found.names;
+            doubts.check_limit = found.limit;
         }
         (reply, doubts)
     }
@@ -93,7 +97,7 @@ const fn is_call(block: &ContentBlock) -> bool {
     matches!(block, ContentBlock::ToolUse { .. })
 }
 
-fn named(content: &[ContentBlock], index: &ProjectIndex) -> Vec<String> {
+fn named(content: &[ContentBlock], index: &ProjectIndex) -> Unfounded {
     let texts = content.iter().filter_map(|block| match block {
         ContentBlock::Text { text } => Some(format!("{text}\n")),
         _ => None,

@@ -7,6 +7,7 @@ use crate::turn::{Step, call_id};
 use aiex_contract::{NOTICE, TurnLimits};
 use aiex_llm::OFFLINE;
 use aiex_session::{SessionId, ToolCallIntent, Turn, TurnEnd};
+use aiex_tool_calls::RunSubtask;
 use serde_json::{Value, json};
 
 /// A shorter turn has nothing to sum up.
@@ -23,6 +24,15 @@ pub(crate) fn model_calls_max(turn: &Turn, config: &Config) -> u32 {
     config
         .model_calls_max
         .min(own(turn).model_calls.unwrap_or(u32::MAX))
+}
+
+/// What each finished subtask cost, in millionths of a dollar; `None` without a price.
+fn subtask_costs(turn: &Turn) -> impl Iterator<Item = Option<u64>> {
+    turn.finished_tool_calls
+        .iter()
+        .filter(|call| call.name == RunSubtask::NAME)
+        .filter_map(|call| call.output.text())
+        .map(RunSubtask::micro_usd_of)
 }
 
 /// The limits whose use is known only afterwards: name, use and the most.
@@ -45,7 +55,9 @@ fn measures(turn: &Turn, config: &Config, worked_ms: u64) -> [(&'static str, u64
         ),
         (
             "cost",
-            usage.micro_usd.unwrap_or(0),
+            subtask_costs(turn)
+                .flatten()
+                .fold(usage.micro_usd.unwrap_or(0), u64::saturating_add),
             own.micro_usd
                 .unwrap_or(u64::MAX)
                 .min((config.turn_usd_max * 1e6) as u64),
@@ -101,11 +113,9 @@ pub(crate) fn before_model_call(
         return Some(end("model_calls"));
     }
     // without a price, the next call might pass any limit
-    if own(turn).micro_usd.is_some()
-        && turn.usage.has_tokens()
-        && turn.usage.micro_usd.is_none()
-        && speaker(turn) != OFFLINE
-    {
+    let is_unpriced = (turn.usage.has_tokens() && turn.usage.micro_usd.is_none())
+        || subtask_costs(turn).any(|cost| cost.is_none());
+    if own(turn).micro_usd.is_some() && is_unpriced && speaker(turn) != OFFLINE {
         return Some(end("cost"));
     }
     if speaker(turn) == OFFLINE

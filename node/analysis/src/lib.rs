@@ -14,7 +14,7 @@ pub use aiex_graph::mix_file::{
     MIX_FILE, MixFile, PathDependency, applications, mix_file_above, outside_dependencies,
     read_mix_file,
 };
-pub use aiex_graph::reference_check::unfounded;
+pub use aiex_graph::reference_check::{CheckLimit, Unfounded, unfounded};
 pub use aiex_graph::{
     CodeGraph, Edge, FunctionName, GeneratedFunction, RecordedFunction, Resolution,
     TRACED_CALLS_PATH, Target, TestReach, TracedCall, TracedCalls, TracedFile, Unresolved, metrics,

@@ -166,8 +166,8 @@ impl<F: Frontend> Driver<F> {
                 "internal error: the tool call is not a run_subtask call",
             ));
         };
+        let (model, options) = self.progress.for_subtask().ok_or_else(unpriced)?;
         let host = ToolHost::start(self.host.location.clone())?;
-        let (model, options) = self.progress.for_subtask();
         let subtask_of = Some(self.config.session_id.clone());
         let task = Task::Ask {
             text,
@@ -229,6 +229,14 @@ impl<F: Frontend> Driver<F> {
     }
 }
 
+fn unpriced() -> Error {
+    Error::refused(
+        aiex_contract::ErrorCode::LimitReached,
+        "the turn has a cost limit, and the model has no price",
+        "see: aiex create price --help",
+    )
+}
+
 /// Its changes count as the call's, so that undo, rewind and review of the parent have them.
 fn outcome(session_id: &str, progress: &Progress, events: &[SessionEvent]) -> ToolOutcome {
     let mut files: BTreeMap<String, FileChange> = BTreeMap::new();
@@ -262,7 +270,7 @@ fn outcome(session_id: &str, progress: &Progress, events: &[SessionEvent]) -> To
     };
     let changed = Vec::from_iter(files.keys().map(|path| format!("changed {path}"))).join("\n");
     let parts = [
-        format!("{}{session_id}", RunSubtask::SESSION_LINE),
+        RunSubtask::heading(session_id, progress.spent_micro_usd),
         end,
         progress.report().text.clone(),
         changed,

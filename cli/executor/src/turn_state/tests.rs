@@ -164,3 +164,30 @@ fn a_deleted_file_is_not_called_changed() {
         "changed: lib/a.ex\ndeleted: lib/b.ex"
     );
 }
+
+#[test]
+fn a_subtask_gets_the_money_that_recorded_subtasks_have_left() {
+    let left_after = |micro_usd| {
+        let mut progress = after(&[]);
+        progress.asked.1.limits.micro_usd = Some(1_000);
+        let used = ToolUse {
+            name: RunSubtask::NAME.to_owned(),
+            arguments: String::new(),
+        };
+        progress.calls.insert("c".to_owned(), used);
+        progress.apply(&Event::ToolCallFinished {
+            turn: 2,
+            call_id: "c".to_owned(),
+            status: "ok".to_owned(),
+            output: aiex_contract::Content::Inline(RunSubtask::heading("s", micro_usd)),
+            accesses: Vec::new(),
+            changes: Vec::new(),
+            verdict: None,
+        });
+        progress
+            .for_subtask()
+            .map(|(_, options)| options.limits.micro_usd)
+    };
+    assert_eq!(left_after(Some(300)), Some(Some(700)));
+    assert_eq!(left_after(None), None);
+}

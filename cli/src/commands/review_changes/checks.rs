@@ -7,7 +7,9 @@ use crate::error::Error;
 use crate::invocation::{Invocation, Workplace};
 use crate::runtime::to_end;
 use crate::single_calls::with_offers;
-use aiex_analysis::measurement::{Coverage, MeasurementRequest, application, test_files};
+use aiex_analysis::measurement::{
+    Coverage, Measurement, MeasurementRequest, application, nearest_and_further_test_files,
+};
 use aiex_analysis::{CodeGraph, Target};
 use aiex_contract::Verdict;
 use aiex_executor::compiler_facts::recorded_tests;
@@ -79,16 +81,30 @@ pub(super) fn run(
         }
         Ok(measured) => measured,
     };
-    for (_, found) in measured {
-        let stopped = found.stopped.filter(|_| found.coverage.is_empty());
-        report
-            .not_done
-            .extend(stopped.map(|why| format!("test coverage was not measured: {why}")));
+    for (wanted, found) in measured {
+        report.not_done.extend(not_measured(&wanted, &found));
         for coverage in found.coverage {
             add_untested_lines(coverage, changes, report);
         }
     }
     Ok(())
+}
+
+/// What a run leaves open, by its limits or by ending early.
+fn not_measured(wanted: &MeasurementRequest, found: &Measurement) -> Vec<String> {
+    let (all, measured) = (wanted.subjects.len(), found.coverage.len());
+    let mut lines = Vec::new();
+    if let Some(why) = found.stopped.as_ref().filter(|_| measured < all) {
+        let part = match measured {
+            0 => String::new(),
+            _ => format!(" in {} of {all} files", all - measured),
+        };
+        lines.push(format!("test coverage was not measured{part}: {why}"));
+    }
+    if measured > 0 {
+        lines.extend(wanted.limits_met());
+    }
+    lines
 }
 
 fn add_untested_lines(coverage: Coverage, changes: &[FileChange], report: &mut ChangesReport) {
@@ -148,8 +164,12 @@ fn request(
         .iter()
         .filter_map(|path| graph.file(path))
         .flat_map(|file| &file.modules);
-    let mut affected =
-        BTreeSet::from_iter(modules.flat_map(|module| test_files(graph, &module.name)));
+    let mut affected = BTreeSet::new();
+    for module in modules {
+        let (nearest, further) = nearest_and_further_test_files(graph, &module.name);
+        affected.extend(nearest);
+        wanted.files_left_out.extend(further);
+    }
     let mut recorded: BTreeMap<&str, bool> = BTreeMap::new();
     for change in files {
         let lines = added_lines(change)
@@ -169,6 +189,9 @@ fn request(
         }
     }
     affected.retain(|it| !recorded.contains_key(it.as_str()));
+    wanted
+        .files_left_out
+        .retain(|it| !recorded.contains_key(it.as_str()));
     affected.extend(
         recorded
             .into_iter()
@@ -197,4 +220,46 @@ fn added_lines(change: &FileChange) -> BTreeSet<u32> {
     added
         .filter_map(|it| u32::try_from(it.new_index()? + 1).ok())
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn test_files_and_sources_that_were_left_out_are_counted() {
+        let mut texts = BTreeMap::new();
+        let changes = ["A", "B"].map(|name| {
+            let text = format!("defmodule {name} do\n  def add(a, b), do: a + b\nend\n");
+            let path = format!("lib/{name}.ex");
+            texts.insert(path.clone(), text.clone());
+            FileChange {
+                path,
+                before: None,
+                after: Some(text),
+            }
+        });
+        for number in 0..22 {
+            let text = format!(
+                "defmodule T{number}Test do\n  use ExUnit.Case\n  test \"x\" do\n    A.add(1, 2)\n  end\nend\n"
+            );
+            texts.insert(format!("test/t{number}_test.exs"), text);
+        }
+        let (graph, built) = (graph_of(&texts), BuildFacts::default());
+        let wanted = request(&graph, &texts, &changes.each_ref(), &changes, &built).unwrap();
+        let found = Measurement {
+            coverage: vec![Coverage {
+                path: "lib/A.ex".to_owned(),
+                lines: 1,
+                reached: 1,
+                missed: Vec::new(),
+                functions: Vec::new(),
+            }],
+            stopped: Some("why".to_owned()),
+            ..Measurement::default()
+        };
+        let said = not_measured(&wanted, &found).join("\n");
+        assert!(said.contains("not measured in 1 of 2 files: why"), "{said}");
+        assert!(said.contains("are run, which leaves out 2;"), "{said}");
+    }
 }

@@ -9,6 +9,8 @@ use aiex_contract::forge_text::{self, code, line, quote};
 const MARK: &str = "<!-- aiex: review -->";
 /// Of each of three parts; GitHub takes 65,536 characters.
 const PART_BYTES_MAX: usize = 20_000;
+/// Lines about what the review skipped.
+const NOT_DONE_MAX: usize = 20;
 
 pub(super) fn whole(report: &ChangesReport, commit: Option<String>) -> String {
     let result = match &report.verdict {
@@ -63,9 +65,13 @@ pub(super) fn evidence(report: &ChangesReport, closed: Option<&dyn Fn(&str) -> b
             report
                 .not_done
                 .iter()
-                .take(20)
+                .take(NOT_DONE_MAX)
                 .map(|it| format!("\n_{}_\n", line(it))),
         );
+        let more = report.not_done.len().saturating_sub(NOT_DONE_MAX);
+        if more > 0 {
+            text += &format!("\n_and {more} more_\n");
+        }
     }
     text
 }

@@ -4,7 +4,7 @@ use crate::commands::analyze_tests::{Survivor, survivor};
 use aiex_analysis::CodeGraph;
 use aiex_analysis::findings::{self, Finding};
 use aiex_analysis::measurement::{Measurement, MeasurementRequest, TestWorth, worth_of_tests};
-use aiex_tool_calls::{TestReport, TestResult};
+use aiex_tool_calls::{RunStatus, TestReport, TestResult};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -26,6 +26,9 @@ pub(super) struct ReviewReport {
     pub(super) survivors: Vec<Survivor>,
     /// Why something is missing.
     pub(super) notes: Vec<String>,
+    /// A run failed, perhaps in a test that its shortened report leaves out.
+    #[serde(skip)]
+    may_hide_failure: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -85,6 +88,13 @@ impl ReviewReport {
             report.add(texts, found);
             report.notes.extend(wanted.limits_met());
         }
+        if runs.truncated {
+            report.notes.push(format!(
+                "the results of the runs were too long and were shortened; if the file has more than {} tests, the others are not listed",
+                runs.tests.len()
+            ));
+            report.may_hide_failure = runs.runs.iter().any(|run| run.status == RunStatus::Failed);
+        }
         let tests = runs.tests.iter();
         report.tests = tests.map(|test| line(test, runs, &worth)).collect();
         if let (Some(file), Some(text)) = (graph.file(path), texts.get(path)) {
@@ -97,7 +107,8 @@ impl ReviewReport {
     /// Whether a test fails, always or with one of the seeds.
     pub(super) fn has_failures(&self) -> bool {
         let mut verdicts = self.tests.iter().map(|test| test.verdict);
-        verdicts.any(|verdict| matches!(verdict, TestRating::Fails | TestRating::Flaky))
+        self.may_hide_failure
+            || verdicts.any(|verdict| matches!(verdict, TestRating::Fails | TestRating::Flaky))
     }
 
     fn add(&mut self, texts: &BTreeMap<String, String>, found: &Measurement) {

@@ -95,3 +95,16 @@ fn each_test_is_told_by_what_it_alone_proves() {
     assert!(report.has_failures());
     insta::assert_snapshot!("review", text::whole(&report, Theme::default()));
 }
+
+#[test]
+fn a_failure_among_tests_that_the_report_leaves_out_counts() {
+    let (graph, texts) = project();
+    let runs: TestReport = serde_json::from_value(serde_json::json!({
+        "path": PATH, "compiled": true, "diagnostics": "", "truncated": true, "tests": [],
+        "runs": [{"seed": 0, "status": "failed", "duration_ms": 1}],
+    }))
+    .expect("a report");
+    let report = ReviewReport::new(&graph, &texts, PATH, &runs, &[]);
+    assert!(report.has_failures());
+    assert!(report.notes[0].contains("not listed"));
+}

@@ -7,6 +7,8 @@ use crate::learned_context_windows::Windows;
 use crate::learned_token_ratios::TokenRatios;
 use crate::policy_enforcer::PolicyEnforcer;
 use aiex_context::WorkspaceStore;
+use aiex_contract::COMPACTION_LEVEL;
+use aiex_contract::background::{FOLLOWING_LEVEL, RESULTS_LEVEL};
 use aiex_llm::{Gateway, OFFLINE, Templates};
 use aiex_session::{ErrorCode, Event, EventStore, SessionId, Task};
 use std::sync::Arc;
@@ -103,7 +105,7 @@ impl Dependencies {
     }
 
     pub(crate) fn records_compactions(&self) -> bool {
-        (self.feature_level)() >= aiex_contract::COMPACTION_LEVEL
+        (self.feature_level)() >= COMPACTION_LEVEL
     }
 
     pub(crate) fn check_feature_level<'a>(
@@ -114,12 +116,7 @@ impl Dependencies {
         if needed == 0 || needed <= (self.feature_level)() {
             return Ok(());
         }
-        let what = match needed {
-            ..aiex_contract::COMPACTION_LEVEL => {
-                "sharing, steering, approvals by others and MCP tools"
-            }
-            _ => "plans, images, compacting and unarchiving",
-        };
+        let what = features_of(needed);
         Err(Error::Rejected {
             code: ErrorCode::Conflict,
             message: format!(
@@ -164,5 +161,34 @@ impl Dependencies {
             message: format!("there is no model {wanted:?}"),
             hint: format!("models of this cluster: {}", known.join(", ")),
         })
+    }
+}
+
+/// Names the features whose events need `level`.
+fn features_of(level: u32) -> &'static str {
+    match level {
+        3 => "sharing, steering, approvals by others and MCP tools",
+        COMPACTION_LEVEL => "workers, plans, images, compacting and unarchiving",
+        RESULTS_LEVEL => "sharing with a team, a task's result and following its branch",
+        FOLLOWING_LEVEL => "changes to the state of a task's pull request",
+        _ => "these events",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_names_the_features_of_its_own_level() {
+        for (level, feature) in [
+            (3, "steering"),
+            (aiex_contract::PLANS_LEVEL, "plans"),
+            (aiex_contract::background::WORKERS_LEVEL, "workers"),
+            (RESULTS_LEVEL, "team"),
+            (FOLLOWING_LEVEL, "pull request"),
+        ] {
+            assert!(features_of(level).contains(feature), "level {level}");
+        }
     }
 }

@@ -52,6 +52,7 @@ pub(super) fn run(
     let mut seen = read_observations(&report_of(&probed)?.printed);
     let all = extent == ALL;
     let compared = compare(graph, &module, recorded.clone(), &seen);
+    let mut caveat = String::new();
     if compared
         .iter()
         .any(|it| it.today == Today::Changed || (all && it.today == Today::Disturbed))
@@ -59,13 +60,16 @@ pub(super) fn run(
         let probed = replay.call(RunTests::NAME, || ToolRequest {
             text: "Repeating them with a simulated different machine and date.\n".to_owned(),
                 arguments: json!({ "path": path, "content": script(), "seeds": [0, 0], "elsewhere": true }), })?;
-        seen = agreed(
-            seen,
-            &read_observations(&report_of(&probed)?.printed_elsewhere),
-        );
+        let repeated = report_of(&probed)?;
+        if let Some(reason) = &repeated.nowhere_else {
+            caveat = format!(
+                "\nThe calls ran only in this environment, so new values may depend on its paths or clock: the run in a different environment failed ({reason}).\n"
+            );
+        }
+        seen = agreed(seen, &read_observations(&repeated.printed_elsewhere));
     }
     let compared = compare(graph, &module, recorded, &seen);
-    let report = report(&module, &compared, all, dry_run);
+    let report = report(&module, &compared, all, dry_run) + &caveat;
     let mut files = Vec::new();
     let mut diff = String::new();
     for (path, after) in updated_files(index, &module, &compared, all)? {

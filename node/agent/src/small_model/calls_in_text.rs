@@ -4,6 +4,7 @@
 mod fenced_files;
 mod garbled_lines;
 mod lenient_json;
+mod lost_arity;
 mod plain_transcript;
 mod rename_lines;
 mod resulting_file_text;

@@ -152,6 +152,15 @@ async fn what_is_still_made_up_is_marked_for_the_person() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_list_of_made_up_names_says_that_it_is_cut() {
+    let many: String = (0..21).map(|n| format!("Shop.Gift{n} ")).collect();
+    let world = answered(explain(), &many, &many).await;
+    let answers = answers(&world).await;
+    let cut = "(Only the first 20 names that were not found are listed.)";
+    assert!(answers[1].ends_with(cut), "{answers:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_correction_survives_its_node_at_every_boundary() {
     let story = |events: Vec<aiex_session::Recorded>| -> Vec<Event> {
         events.into_iter().map(|recorded| recorded.event).collect()

@@ -181,3 +181,21 @@ async fn who_may_not_write_leaves_no_note() {
         "archived",
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_person_is_told_of_notes_that_the_prompt_left_out() {
+    for (count, is_told) in [(32, false), (34, true)] {
+        let world = World::assembling(vec![vec![says("Done.")]]);
+        let (agent, _) = world.node_with_session().await;
+        for number in 0..count {
+            let note = note(&format!("n{number}"), "red");
+            leave(&agent, world.session, note).await.unwrap();
+        }
+        let mut client = world.watch(&agent, count + 1).await;
+        client.ask("r1").await;
+        assert_eq!(client.turn_end().await, TurnEnd::Completed);
+        let answer = format!("{:?}", world.state().await.messages.last());
+        assert_eq!(answer.contains("did not see"), is_told, "{answer}");
+        assert_eq!(answer.contains("2 of the new notes"), is_told, "{answer}");
+    }
+}

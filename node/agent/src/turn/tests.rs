@@ -319,6 +319,34 @@ fn tokens_from_the_cache_do_not_count() {
 }
 
 #[test]
+fn subtasks_count_against_the_cost_of_a_turn() {
+    let ends_after = |costs: &[Option<u64>]| {
+        let mut options = aiex_contract::AskOptions::default();
+        options.limits.micro_usd = Some(2_000_000);
+        let text = "why?".to_owned();
+        let mut state = given(vec![start(Task::Ask { text, options })]);
+        let turn = state.turn.as_mut().unwrap();
+        turn.usage.micro_usd = Some(500_000);
+        turn.finished_tool_calls
+            .extend(costs.iter().map(|cost| FinishedToolCall {
+                call_id: "t1".to_owned(),
+                name: RunSubtask::NAME.to_owned(),
+                arguments: "{}".to_owned(),
+                status: "ok".to_owned(),
+                output: Content::Inline(RunSubtask::heading("s", *cost) + "\ncost: $9.000000"),
+                changed_paths: Vec::new(),
+                verdict: None,
+            }));
+        let limit = "cost".to_owned();
+        next_step(&state, session(), None, &Config::default(), 0)
+            == Some(Step::Finish(TurnEnd::LimitReached { limit }))
+    };
+    assert!(!ends_after(&[Some(1_000_000), Some(500_000)]));
+    assert!(ends_after(&[Some(1_000_000), Some(500_001)]));
+    assert!(ends_after(&[None]));
+}
+
+#[test]
 fn a_call_that_never_comes_back_ends_with_the_turns_time() {
     let state = given(vec![
         ask(),

@@ -8,8 +8,10 @@ mod lookup;
 use crate::graph::CodeGraph;
 use aiex_syntax::source_provider::SourceText;
 use lookup::Judge;
+use std::collections::HashSet;
+use std::fmt;
 
-/// Most names that are judged in one text, and most that are reported.
+/// Most different names that are judged in one text, and most that are reported.
 const JUDGED_MAX: usize = 2_000;
 const UNFOUNDED_MAX: usize = 20;
 /// Files that a project's sources are kept in.
@@ -28,21 +30,62 @@ enum Mention<'t> {
     },
 }
 
-/// Lists what a text names as part of the project though the project does not have it, as written and in that order.
-///
-/// At most twenty names; each stands there once.
-pub fn unfounded(graph: &CodeGraph, sources: &dyn SourceText, text: &str) -> Vec<String> {
-    let judge = Judge::new(graph, sources);
-    let mut wrong: Vec<String> = Vec::new();
-    for (written, mention) in mentions(text).into_iter().take(JUDGED_MAX) {
-        if wrong.len() >= UNFOUNDED_MAX {
-            break;
-        }
-        if wrong.iter().all(|known| known != written) && !judge.is_founded(mention) {
-            wrong.push(written.to_owned());
+/// What a text names as part of the project though the project does not have it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Unfounded {
+    /// As written and in that order; each stands there once.
+    pub names: Vec<String>,
+    /// Why the check stopped before the end of the text.
+    pub limit: Option<CheckLimit>,
+}
+
+/// A limit that stopped the check of a text. It displays as a sentence for a person.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CheckLimit {
+    /// The text has more names than are judged.
+    Judged,
+    /// More names are unfounded than are reported.
+    Reported,
+}
+
+impl fmt::Display for CheckLimit {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Judged => write!(
+                formatter,
+                "Only the first {JUDGED_MAX} names were checked against the project."
+            ),
+            Self::Reported => write!(
+                formatter,
+                "Only the first {UNFOUNDED_MAX} names that were not found are listed."
+            ),
         }
     }
-    wrong
+}
+
+/// Checks the names of a text against the project, up to a [`CheckLimit`].
+pub fn unfounded(graph: &CodeGraph, sources: &dyn SourceText, text: &str) -> Unfounded {
+    let judge = Judge::new(graph, sources);
+    let mut found = Unfounded::default();
+    let mut judged = HashSet::new();
+    for (written, mention) in mentions(text) {
+        if !judged.insert(written) {
+            continue;
+        }
+        if judged.len() > JUDGED_MAX {
+            found.limit = Some(CheckLimit::Judged);
+            break;
+        }
+        if judge.is_founded(mention) {
+            continue;
+        }
+        if found.names.len() == UNFOUNDED_MAX {
+            found.limit = Some(CheckLimit::Reported);
+            break;
+        }
+        found.names.push(written.to_owned());
+    }
+    found
 }
 
 /// Finds names and places in prose, Markdown or code.

@@ -9,7 +9,7 @@ mod script;
 mod test_review;
 
 pub use aiex_graph::module_path::application;
-pub use parse_output::read;
+pub use parse_output::{CUT_SHORT, read};
 pub use script::{MeasurementRequest, script};
 pub use test_review::{TestWorth, worth_of_tests};
 
@@ -239,8 +239,11 @@ pub fn test_files(graph: &CodeGraph, module: &str) -> Vec<String> {
     nearest_and_further_test_files(graph, module).0
 }
 
-/// The test files that are run, and those beyond [`TEST_FILES_MAX`].
-fn nearest_and_further_test_files(graph: &CodeGraph, module: &str) -> (Vec<String>, Vec<String>) {
+/// The test files that are run, and those beyond the limit for one module.
+pub fn nearest_and_further_test_files(
+    graph: &CodeGraph,
+    module: &str,
+) -> (Vec<String>, Vec<String>) {
     let Some((_, file)) = graph.module(module) else {
         return (Vec::new(), Vec::new());
     };

@@ -248,7 +248,7 @@ fn nothing_in_an_explanation_counts_as_made_up() {
         for (info, _) in graph.modules() {
             let name = info.name.clone();
             let explanation = explain(&graph, &sources, &Target::Module { name });
-            let made_up = unfounded(&graph, &sources, &render_markdown(&explanation));
+            let made_up = unfounded(&graph, &sources, &render_markdown(&explanation)).names;
             wrong.extend(made_up.into_iter().map(|it| format!("{}: {it}", info.name)));
         }
         assert_eq!(wrong, [""; 0], "{application}");

@@ -322,3 +322,32 @@ fn a_sandbox_that_cannot_run_tests_is_said_to_be_so() {
     let refusal = turn.refusal();
     assert!(refusal.message.contains("no sandbox tier"), "{refusal}");
 }
+
+#[test]
+fn an_update_that_could_not_be_checked_elsewhere_says_so() {
+    let recorded = "defmodule Shop.CartTest do
+  describe \"twice/1\" do
+    @tag :characterisation
+    test \"gives 2\" do
+      assert Shop.Cart.twice(1) == 2
+    end
+  end
+end
+";
+    let task = Task::Refactor {
+        operation: Operation::UpdateTests,
+        target: "Shop.Cart".to_owned(),
+        name: "all".to_owned(),
+        mentions: false,
+        dry_run: true,
+    };
+    let seen =
+        r#"{"aiex_probe": "0", "outcome": "value", "text": "3", "stable": true, "readable": true}"#;
+    let mut repeated: Value = serde_json::from_str(&report(true, "")).unwrap();
+    repeated["nowhere_else"] = json!("no space left");
+    let answer = Turn::beside(task, &[("test/shop/cart_test.exs", recorded)])
+        .answered(&report_of_probe(seen), false)
+        .answered(&repeated.to_string(), false)
+        .answer();
+    assert!(answer.contains("failed (no space left)"), "{answer}");
+}

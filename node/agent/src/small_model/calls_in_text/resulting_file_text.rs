@@ -1,6 +1,7 @@
 //! The text that a file gets when a model writes it into its answer: whole, with a garbled line, or only in part.
 
 use super::garbled_lines::without_broken_change;
+use super::lost_arity::lost_arity;
 use crate::names_in_text::mentions;
 use crate::small_model::request_intent::removals;
 use aiex_analysis::{FunctionKind, SyntaxError, merge_definitions, syntax_errors};
@@ -61,11 +62,15 @@ impl Rewrite<'_> {
         if let Some((keyword, name)) = dropped.filter(|_| !kept.is_empty() && !self.must_merge) {
             return Err(format!("would lose `{keyword} {name}`"));
         }
-        let reason = match definitions(there).find(is_lost).or(dropped) {
+        let lost = definitions(there).find(is_lost).or(dropped);
+        let lost = lost
+            .map(|(keyword, name)| format!("{keyword} {name}"))
+            .or_else(|| lost_arity(there, &code, self.request));
+        let reason = match lost {
             _ if self.must_merge => {
                 "needs each function in valid Elixir, with all of its clauses".to_owned()
             }
-            Some((keyword, name)) => format!("would lose `{keyword} {name}`"),
+            Some(lost) => format!("would lose `{lost}`"),
             None if elides(&code) => partial(),
             None => return Ok(code),
         };
@@ -164,6 +169,23 @@ mod tests {
                 "would lose `def b`"
             );
         }
+    }
+
+    #[test]
+    fn an_arity_that_the_answer_leaves_out_is_merged_back_or_missed() {
+        let there = THERE.replace("b(x)", "a(x, _)");
+        let text = |may_merge| {
+            let rewrite = Rewrite {
+                path: "lib/a.ex",
+                there: Some(&there),
+                request: "Fix a/1",
+                may_merge,
+                must_merge: false,
+            };
+            rewrite.text("defmodule A do\n  def a(x), do: 1\nend\n".to_owned())
+        };
+        assert_eq!(text(true), Ok(there.replacen("do: x", "do: 1", 1)));
+        assert_eq!(text(false).unwrap_err(), "would lose `def a/2`");
     }
 
     #[test]

@@ -63,6 +63,10 @@ end
 ];
 
 fn wrong(text: &str) -> Vec<String> {
+    checked(text).names
+}
+
+fn checked(text: &str) -> Unfounded {
     let sources: BTreeMap<String, String> = FILES
         .iter()
         .map(|(path, text)| ((*path).to_owned(), (*text).to_owned()))
@@ -119,7 +123,27 @@ fn what_was_made_up_is_named_as_written_and_once() {
 }
 
 #[test]
-fn the_list_has_an_end() {
-    let text: String = (0..100).map(|n| format!("Shop.Gift{n} ")).collect();
-    assert_eq!(wrong(&text).len(), UNFOUNDED_MAX);
+fn a_check_that_stops_early_says_so() {
+    let numbered = |name: &str, count: usize| -> String {
+        (0..count).map(|n| format!("{name}{n} ")).collect()
+    };
+    let (judged, reported) = (Some(CheckLimit::Judged), Some(CheckLimit::Reported));
+    for (before, names, limit) in [
+        (
+            numbered("Shop.Gift", UNFOUNDED_MAX - 1),
+            UNFOUNDED_MAX,
+            None,
+        ),
+        (
+            numbered("Shop.Gift", UNFOUNDED_MAX),
+            UNFOUNDED_MAX,
+            reported,
+        ),
+        (numbered("Word", JUDGED_MAX - 1), 1, None),
+        (numbered("Word", JUDGED_MAX), 0, judged),
+        ("Word ".repeat(JUDGED_MAX), 1, None),
+    ] {
+        let found = checked(&format!("{before}Shop.Last"));
+        assert_eq!((found.names.len(), found.limit), (names, limit));
+    }
 }

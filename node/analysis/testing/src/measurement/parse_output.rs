@@ -6,6 +6,8 @@ use super::{
 };
 use serde::Deserialize;
 
+/// In `stopped` when the run gave neither its end nor a reason; whoever ran it may know more.
+pub const CUT_SHORT: &str = "the run was cut short";
 /// Most lines or tests that one line of the run may name.
 const PLACES_MAX: usize = 100_000;
 
@@ -108,7 +110,7 @@ pub fn read(wanted: &MeasurementRequest, printed: &str) -> Measurement {
         }
     }
     if !finished && found.stopped.is_none() {
-        found.stopped = Some("the run was cut short".to_owned());
+        found.stopped = Some(CUT_SHORT.to_owned());
     }
     found
 }

@@ -169,7 +169,7 @@ impl MeasurementRequest {
         let not_run = further.filter(|path| !self.files.contains(path)).count();
         if not_run > 0 {
             lines.push(format!(
-                "only the {TEST_FILES_MAX} nearest test files of a module are run, which leaves out {not_run}; tests there may cover the same lines and catch the same mutations"
+                "only the {TEST_FILES_MAX} nearest test files of a module are run, which leaves out {not_run}; tests there may cover what these miss"
             ));
         }
         if self.subjects_left_out > 0 {

@@ -111,6 +111,9 @@ pub fn judge(
     let (scenarios, others) = tests.into_iter().partition(|(test, _)| is_scenario(test));
     let mut kept = needed(others);
     kept.extend(needed_by_function(scenarios));
+    let gained = kept
+        .iter()
+        .fold(Gain::default(), |all, (_, gain)| all.join(gain));
     let mut filtered = Filtered {
         kept: Vec::new(),
         dropped: passed.dropped.clone(),
@@ -119,7 +122,11 @@ pub fn judge(
         if kept.iter().any(|(kept, _)| kept.id == test.id) {
             filtered.kept.push(test.id.clone());
         } else if passed.kept.contains(&test.id) {
-            let reason = "covers no extra line and kills no extra mutant";
+            let reason = if Gain::of(test, &proposal.module, measured).is_within(&gained) {
+                "covers no extra line and kills no extra mutant"
+            } else {
+                "adds something, but the limit of tests for one function is reached"
+            };
             filtered.dropped.push(dropping(test, reason));
         }
     }

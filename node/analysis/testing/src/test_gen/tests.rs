@@ -289,6 +289,34 @@ fn only_tests_that_add_something_stay() {
     assert_eq!(judge(&proposal, &all, &unknown), None);
 }
 
+#[test]
+fn a_test_beyond_the_limit_of_its_function_is_not_called_useless() {
+    let mut proposal = propose_slug();
+    let spec = proposal.tests.iter().find(|test| test.id == "make/1 spec");
+    let spec = spec.expect("a test from the spec").clone();
+    proposal.tests = Vec::from_iter((0..=MAX_TESTS_PER_FUNCTION).map(|number| ProposedTest {
+        id: number.to_string(),
+        name: number.to_string(),
+        ..spec.clone()
+    }));
+    let names = Vec::from_iter(proposal.tests.iter().map(ProposedTest::title));
+    let found = crate::measurement::Measurement {
+        tests: vec![crate::measurement::TestLines {
+            name: names[0].clone(),
+            lines: vec![1],
+        }],
+        mutants: names.iter().map(|name| judged(&[name.as_str()])).collect(),
+        ..Default::default()
+    };
+    let all = Filtered {
+        kept: ids(&proposal),
+        dropped: Vec::new(),
+    };
+    let (filtered, _) = judge(&proposal, &all, &found).expect("measured");
+    assert_eq!(filtered.kept.len(), MAX_TESTS_PER_FUNCTION);
+    assert!(filtered.dropped[0].reason.contains("the limit of tests"));
+}
+
 fn judged(names: &[&str]) -> crate::measurement::Judged {
     use crate::measurement::{Fate, Judged};
     Judged {

@@ -1,0 +1,120 @@
+//! Tells a public function that an answer leaves out, while its name stays, from one whose arity it changes.
+
+use crate::names_in_text::mentions;
+use crate::small_model::request_intent::{orders, removals};
+use aiex_analysis::{ChunkKind, FunctionKind, analyze_file};
+use std::collections::BTreeMap;
+
+/// Words between a verb and the function that it adds.
+const FILLERS: [&str; 5] = ["a", "the", "new", "public", "function"];
+
+/// The functions of a text, by name and number of parameters.
+type Functions = BTreeMap<(String, u8), Function>;
+
+struct Function {
+    kind: FunctionKind,
+    /// With all default arguments left out.
+    arity_min: u8,
+}
+
+/// Returns a public function of `there` that `code` lacks though `request` does not remove it, as `def total/2`.
+///
+/// Each new arity of a name stands for one that is gone, unless the request adds it.
+pub(super) fn lost_arity(there: &str, code: &str, request: &str) -> Option<String> {
+    let (old, new) = (functions(there), functions(code));
+    let removals = removals(request);
+    let mut replacements: Vec<&str> = Vec::new();
+    for (key, function) in &new {
+        let (name, arity) = key;
+        if function.kind.is_public() && !old.contains_key(key) && !adds(request, name, *arity) {
+            replacements.push(name);
+        }
+    }
+    for ((name, arity), function) in &old {
+        let stays = new.iter().any(|((kept, arity_max), other)| {
+            kept == name && (other.arity_min..=*arity_max).contains(arity)
+        });
+        if stays || !function.kind.is_public() || removes(&removals, &old, name, *arity) {
+            continue;
+        }
+        let Some(replacement) = replacements.iter().position(|new| *new == name.as_str()) else {
+            return Some(format!("{} {name}/{arity}", function.kind.keyword()));
+        };
+        replacements.swap_remove(replacement);
+    }
+    None
+}
+
+fn functions(text: &str) -> Functions {
+    let chunks = analyze_file("file.ex", text).chunks.into_iter();
+    let functions = chunks.filter_map(|chunk| {
+        let ChunkKind::Function { function: kind } = chunk.kind else {
+            return None;
+        };
+        let (arity_min, arity_max) = chunk.arity;
+        Some(((chunk.name, arity_max), Function { kind, arity_min }))
+    });
+    functions.collect()
+}
+
+/// True for "Add total/2", and not for "Add a parameter to total/1".
+fn adds(request: &str, name: &str, arity: u8) -> bool {
+    let function = format!("{name}/{arity}");
+    let orders = orders(request, &["add", "create", "implement", "write"]);
+    orders.iter().any(|order| {
+        let object = order.iter().skip(1).find(|word| !FILLERS.contains(*word));
+        object.is_some_and(|object| mentions(object, &function))
+    })
+}
+
+/// "Remove total/1" removes only that arity, and "Remove total" all of them.
+fn removes(removals: &str, old: &Functions, name: &str, arity: u8) -> bool {
+    let mut named = Vec::new();
+    for ((other, arity_max), function) in old {
+        let is_named = |arity: u8| mentions(removals, &format!("{name}/{arity}"));
+        if other == name && (function.arity_min..=*arity_max).any(is_named) {
+            named.push(*arity_max);
+        }
+    }
+    mentions(removals, name) && (named.is_empty() || named.contains(&arity))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A module with a `total` for each list of parameters.
+    fn module(heads: &[&str]) -> String {
+        let functions = heads
+            .iter()
+            .map(|head| format!("  def total({head}), do: 0\n"));
+        format!("defmodule A do\n{}end\n", functions.collect::<String>())
+    }
+
+    fn check(there: &[&str], code: &[&str], request: &str, lost: Option<u8>) {
+        assert_eq!(
+            lost_arity(&module(there), &module(code), request),
+            lost.map(|arity| format!("def total/{arity}")),
+            "{there:?} to {code:?}: {request}"
+        );
+    }
+
+    #[test]
+    fn an_arity_goes_only_when_the_request_says_so() {
+        let both = ["a", "a, b"];
+        check(&both, &["a"], "Fix total/1", Some(2));
+        check(&both, &["a"], "Remove total/1", Some(2));
+        check(&both, &["a"], "Remove A.total/2", None);
+        check(&both, &[], "Remove total", None);
+        check(&both, &["a, b, c"], "Fix total", Some(2));
+        check(&["a"], &["a, b"], "Add a function total/2", Some(1));
+    }
+
+    #[test]
+    fn an_arity_may_change() {
+        check(&["a"], &["a, b"], "Add a discount to total/1", None);
+        check(&["a, b"], &["a"], "Make total/2 take only items", None);
+        check(&["a", "a, b"], &["a, b", "a, b, c"], "Pass a rate", None);
+        check(&["a", "a, b"], &[r"a, b \\ 0"], "Simplify total", None);
+    }
+}
