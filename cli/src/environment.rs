@@ -104,6 +104,11 @@ impl Environment {
 }
 
 impl Environment {
+    /// Where the user's checkouts and private workers note the numbers of their test databases.
+    pub(crate) fn database_numbers(&self) -> PathBuf {
+        self.state_dir.join("test-databases")
+    }
+
     /// Where this program keeps its own files, keys among them.
     pub(crate) fn own_directories(&self) -> Vec<PathBuf> {
         [&self.config_dir, &self.state_dir, &self.local_data_dir]

@@ -81,6 +81,9 @@ pub(crate) fn adopt(
             add_server(invocation, workplace, &invocation.links, name, transport)?;
         }
     }
+    for (name, transport) in invocation.links.awaited_of_editor(&pinned) {
+        add_server(invocation, workplace, &invocation.links, &name, &transport)?;
+    }
     setup
         .warnings
         .iter()

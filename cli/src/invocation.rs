@@ -115,6 +115,7 @@ impl Invocation {
             declined: own.declined.into_iter().collect(),
             allow_unchecked: settings.allow_unchecked,
             share_test_database: settings.share_test_database,
+            database_numbers: Some(self.environment.database_numbers()),
             tests_ms_max: settings.tests_ms_max.map(u64::from),
             strict_migrations: workplace.settings.strict_migrations,
             proposed_checks: workplace.settings.checks.clone(),
@@ -174,7 +175,11 @@ impl Invocation {
             .extend(project.not_its_own(&self.environment));
         let setup = AgentSetup::read(&project.root, self.environment.home.as_deref());
         settings.exclude.extend(setup.exclude.clone());
-        let mut state = project.open_state()?;
+        // a command that needs the cluster reports invalid settings itself
+        let endpoint = self.settings(None).ok().and_then(|user| user.endpoint);
+        let mut state = project
+            .open_state()?
+            .with_endpoint(endpoint.unwrap_or_default());
         if let Some(root) = aiex_tools::main_checkout(&project.root) {
             state = state.sharing_with(
                 root.clone(),

@@ -272,14 +272,15 @@ mod tests {
             project("papers")
                 .open_state()
                 .expect("a state")
-                .last_session()
+                .recent_sessions()
+                .newest_here()
         };
         assert_eq!(last().as_deref(), Some("notes"));
         assert!(project("papers").is_called("notes"), "also later");
         // Another directory in the old place is another project.
         fs::create_dir(top.join("notes")).expect("a directory");
         let fresh = project("notes").open_state().expect("a state");
-        assert_eq!(fresh.last_session(), None);
+        assert_eq!(fresh.recent_sessions().newest_here(), None);
         assert_eq!(last().as_deref(), Some("notes"));
     }
 

@@ -17,7 +17,7 @@ use crate::approval::{LIMIT_QUESTION, confirm};
 use crate::args::ChangeOptions;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::{Invocation, Where, Workplace};
+use crate::invocation::{Invocation, Where, Workplace, default_session};
 use crate::output::{Output, printable};
 use crate::person::Person;
 use crate::route::Route;
@@ -27,6 +27,7 @@ use crate::session_history;
 use aiex_client::Client;
 use aiex_contract::{AskOptions, ClosedFiles, SessionChange, Task};
 use aiex_executor::project_state::ProjectState;
+use aiex_executor::recent_sessions::RecentSessions;
 use aiex_executor::tool_host::{Limits, ToolHost};
 use aiex_executor::upload_sources::{self, WorkingTree};
 use aiex_executor::{Approver, Beginning, Driver, EarlierCalls, Ending, Notice, Stop};
@@ -190,7 +191,7 @@ fn run_one(
             .or(prepared.send_sources_for(&patient, &order.task))
             .await?;
         let state = prepared.workplace.state.clone();
-        let before = state.last_session();
+        let before = state.recent_sessions();
         let (summary, earlier) = invocation
             .interrupt
             .or(prepared.choose_session(&patient, order))
@@ -200,7 +201,7 @@ fn run_one(
             Ok(prepared) => prepared,
             Err(error) => {
                 if order.place == Where::New {
-                    put_away(&client, session_id, &state, before.as_deref()).await?;
+                    put_away(&client, session_id, &state, &before).await?;
                 }
                 return Err(error);
             }
@@ -223,8 +224,10 @@ fn run_one(
         driver.report(earlier).await?;
         if !matches!(order.task, Task::Undo { .. }) {
             let files = driver.left_unverified().await?;
-            if let (false, Some(session)) = (files.is_empty(), &before) {
-                driver.frontend.view.left_unverified(&files, session);
+            if !files.is_empty()
+                && let Some(session) = default_session::among(&client, &before).await
+            {
+                driver.frontend.view.left_unverified(&files, &session);
             }
         }
         driver.undo_arguments = undo_arguments;
@@ -234,7 +237,7 @@ fn run_one(
         if !driver.progress().has_begun() && is_refusal(&ended) {
             aiex_executor::forget_left_turn(&state, &session_id);
             if order.place == Where::New {
-                put_away(&client, session_id, &state, before.as_deref()).await?;
+                put_away(&client, session_id, &state, &before).await?;
             }
         }
         ended
@@ -298,14 +301,14 @@ async fn put_away(
     client: &Client,
     session_id: String,
     state: &ProjectState,
-    before: Option<&str>,
+    before: &RecentSessions,
 ) -> Result<(), Error> {
     let request = ArchiveSessionRequest {
         request_id: Uuid::now_v7().hyphenated().to_string(),
         session_id,
     };
     let _stays_empty = client.archive(request).await;
-    Ok(state.replace_session(before)?)
+    Ok(state.restore_sessions(before)?)
 }
 
 /// Goes on with a turn that is already running; `detail` holds the events so far.

@@ -219,6 +219,11 @@ fn a_waiting_edit_counts_on_every_node_until_its_session_is_erased() -> Result<(
     let hers = ana.last_session()?;
     sees_conflicts(&ana, 1)?;
     sees_conflicts(&ben, 1)?;
+    company.write("../ana/shop/logo.png", "")?;
+    assert_has(
+        &ana.json("show conflicts")?["skipped_paths"].to_string(),
+        "logo.png",
+    );
     assert_has(&company.read("../ana/shop/lib/price.ex")?, "a + b");
     let lead = company.token("cleo", "lead")?;
     wait_until("the approval's page warns", WITHIN, || {

@@ -128,6 +128,16 @@ fn statements_in_another_process_are_named_as_not_observed() -> Result<()> {
 }
 
 #[test]
+fn a_rollback_that_is_not_tried_is_named() -> Result<()> {
+    let (world, _postgres) = shop(Vec::new())?;
+    let text = "defmodule M2 do\n  def __migration__, do: [disable_ddl_transaction: true]\n  def up, do: :ok\nend\n";
+    world.write("priv/repo/migrations/2_m2.exs", text)?;
+    let said = world.run(&["verify", "changes"])?.stdout;
+    ensure!(said.contains("its rollback was not tried"), "{said}");
+    Ok(())
+}
+
+#[test]
 fn a_column_that_needs_an_empty_table_fails_the_turn() -> Result<()> {
     let (path, content) = migration(
         2,

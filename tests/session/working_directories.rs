@@ -75,6 +75,25 @@ fn a_moved_project_goes_on_with_its_session() -> Result<()> {
 }
 
 #[test]
+fn each_cluster_has_its_last_session_at_any_address() -> Result<()> {
+    let (world, other) = (World::shop()?, World::shop()?);
+    let here = world.cli()?;
+    let there = CommandLine::new(world.home.path(), &world.project, Some(&other.node))?;
+    here.run(["ask", "Shop"])?.expect(0)?;
+    let first = last_session(&here)?;
+    tells(&there.run(["show", "session"])?, "has no session yet")?;
+    there.run(["ask", "Shop"])?.expect(0)?;
+    ensure!(last_session(&there)? != first);
+    // the project's newest session is now that of another checkout
+    let elsewhere = CommandLine::new(other.home.path(), &world.project, Some(&world.node))?;
+    elsewhere.run(["ask", "Shop"])?.expect(0)?;
+    ensure!(last_session(&here)? == first);
+    let without_scheme = here.with_endpoint(Some(&world.node.address));
+    ensure!(last_session(&without_scheme)? == first);
+    Ok(())
+}
+
+#[test]
 fn a_worktree_is_its_repository_and_a_submodule_is_not() -> Result<()> {
     let world = World::shop()?;
     let home = world.home.path();

@@ -54,8 +54,8 @@ const UNUSED: [(&str, &str); 8] = [
 pub struct AgentSetup {
     pub deny_list: DenyList,
     pub ask_list: DenyList,
-    /// The files with such a list that a worker does not get.
-    pub local_lists: Vec<String>,
+    /// The files with such a list; those of the project by their path in it.
+    pub list_files: Vec<String>,
     /// Globs of the files that the deny list keeps on this machine.
     pub exclude: Vec<String>,
     /// See [`aiex_tools::Policy::guarded_settings`].
@@ -226,8 +226,8 @@ impl AgentSetup {
             .map(|key| self.add_list(place, source, key, &file["permissions"][key]))
             .iter()
             .sum();
-        if obeyed > 0 && source != SETTINGS[0] {
-            self.local_lists.push(source.to_owned());
+        if obeyed > 0 {
+            self.list_files.push(source.to_owned());
         }
         if place.shown.is_empty() && (obeyed > 0 || file["hooks"].is_object()) {
             self.guarded_settings.push(source.to_owned());
@@ -238,30 +238,41 @@ impl AgentSetup {
             };
             self.deny_list.unwritable.push(own);
         }
-        for (key, hint) in [
-            ("allow", "allow a command with: aiex create rule"),
-            ("additionalDirectories", "set read_outside in config.toml"),
-        ] {
-            self.unused.extend(
-                file["permissions"][key]
-                    .get(0)
-                    .map(|_| (format!("{source}: permissions.{key}"), hint.to_owned())),
-            );
+        self.add_unused_settings(source, file);
+        for (event, groups) in entries_of(&file["hooks"]) {
+            self.add_hooks(place, source, event, groups);
         }
-        let others = Vec::from_iter(
-            entries_of(file)
-                .map(|it| it.0.as_str())
-                .filter(|it| !["permissions", "hooks", "$schema"].contains(it)),
-        );
+    }
+
+    fn add_unused_settings(&mut self, source: &str, file: &Value) {
+        let mut others = Vec::new();
+        for (key, value) in entries_of(file) {
+            let is_read = ["permissions", "hooks"].contains(&key.as_str()) && value.is_object();
+            if !is_read && key != "$schema" {
+                others.push(key.clone());
+            }
+        }
+        for (key, value) in entries_of(&file["permissions"]) {
+            let hint = match key.as_str() {
+                "deny" | "ask" => continue,
+                _ if value.is_null() || value.as_array().is_some_and(Vec::is_empty) => continue,
+                "allow" => "allow a command with: aiex create rule",
+                "additionalDirectories" => "set read_outside in config.toml",
+                "defaultMode" => "choose a mode with --plan, --accept-edits or --auto",
+                _ => {
+                    others.push(format!("permissions.{key}"));
+                    continue;
+                }
+            };
+            self.unused
+                .push((format!("{source}: permissions.{key}"), hint.to_owned()));
+        }
         self.unused.extend((!others.is_empty()).then(|| {
             (
                 format!("{source}: {:.300}", others.join(", ")),
                 String::new(),
             )
         }));
-        for (event, groups) in entries_of(&file["hooks"]) {
-            self.add_hooks(place, source, event, groups);
-        }
     }
 
     fn add_hooks(&mut self, place: &SetupPlace<'_>, source: &str, name: &str, groups: &Value) {
@@ -439,7 +450,23 @@ mod tests {
                 .any(|rule| rule.covers(path))
         };
         assert!(is_denied("keys/managed-settings.json") && is_denied("keys/settings.json"));
-        assert_eq!(setup.local_lists, [managed.display().to_string()]);
+        assert_eq!(setup.list_files, [SETTINGS[0], managed.to_str().unwrap()]);
+    }
+
+    #[test]
+    fn every_unused_setting_is_named() {
+        let file = serde_json::json!({"model": "m", "permissions": {
+            "allow": [], "deny": [], "defaultMode": "plan", "disableAutoMode": "disable",
+        }});
+        let mut setup = AgentSetup::default();
+        setup.add_unused_settings("s", &file);
+        assert_eq!(
+            Vec::from_iter(setup.unused.iter().map(|(what, _)| what.as_str())),
+            [
+                "s: permissions.defaultMode",
+                "s: model, permissions.disableAutoMode"
+            ]
+        );
     }
 
     #[test]

@@ -275,6 +275,16 @@ impl Calls {
             return Ok(());
         };
         let decision = self.approver.decide(&question, &choice)?;
+        let is_undecided = !self.history.is_decided(call_id);
+        // the cluster has not asked about a call that only a guard is about, but takes a no, and then ends the turn
+        if let Some(queued) = self.queued(call_id)
+            && !decision.granted
+            && is_undecided
+            && !needs_approval(&queued.call.name)
+            && matches!(queued.standing, Standing::Outcome)
+        {
+            queued.standing = Standing::Answer(Box::default());
+        }
         let ends_turn = self
             .queued(call_id)
             .is_some_and(|it| matches!(it.standing, Standing::Answer(_)));

@@ -184,10 +184,7 @@ impl UnmergedChanges {
             }));
             let reply = or_unsupported(client.report_footprint(request.clone()).await)?;
             if reply.missing_paths.is_empty() {
-                return Ok(ConflictReport {
-                    skipped_paths: self.skipped.iter().cloned().collect(),
-                    ..reply
-                });
+                return Ok(self.with_omissions(reply));
             }
             wanted.extend(reply.missing_paths);
         }
@@ -196,6 +193,19 @@ impl UnmergedChanges {
             "another aiex process is reporting this working tree's changes for conflict detection",
             "try again",
         ))
+    }
+
+    /// Adds to a node's report what that was never sent.
+    pub fn with_omissions(&self, report: ConflictReport) -> ConflictReport {
+        let partial = self.files.values().filter(|file| {
+            let read = self.commits.versions.get(&file.path).map_or(0, Vec::len);
+            file.versions.len() < read || self.commits.lacking_versions.contains(&file.path)
+        });
+        ConflictReport {
+            skipped_paths: self.skipped.iter().cloned().collect(),
+            partial_histories: partial.map(|file| file.path.clone()).collect(),
+            ..report
+        }
     }
 
     fn counts(&self, path: &str) -> bool {
@@ -211,6 +221,16 @@ impl UnmergedChanges {
         };
         !folders.chain([(path, false)]).any(is_excluded)
     }
+}
+
+/// The remark on files whose earlier versions a report lacks, if it compared anything.
+pub fn partial_histories(report: &ConflictReport) -> Option<String> {
+    (report.compared_trees > 0 && !report.partial_histories.is_empty()).then(|| {
+        format!(
+            "this branch has more file versions than are compared, so commits that it shares with another may show as conflicts in: {}",
+            aiex_checkpoints::named(&report.partial_histories)
+        )
+    })
 }
 
 /// Turns the refusal of a node of an earlier release into a report that says so.
@@ -245,4 +265,34 @@ fn check_size(files: usize, bytes: usize) -> Result<(), Error> {
         ),
         "fetch the remote, or list generated files under exclude in .aiex.toml",
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_lacks_versions_is_named_when_there_is_other_work() {
+        let mut changes = UnmergedChanges::of(Path::new("/shop"), &[], Vec::new()).unwrap();
+        let versions = |path: &str, count: usize| (path.to_owned(), vec![String::new(); count]);
+        changes.commits = Arc::new(aiex_tools::UnmergedCommits {
+            versions: [versions("a.ex", 16), versions("b.ex", 17)].into(),
+            lacking_versions: ["c.ex", "unchanged.ex"].map(str::to_owned).into(),
+            ..Default::default()
+        });
+        let added = |path: &str| FileChange {
+            path: path.to_owned(),
+            before: None,
+            after: Some("new".to_owned()),
+        };
+        changes.apply(["a.ex", "b.ex", "c.ex"].map(added).into());
+        let [alone, compared] = [0, 1].map(|compared_trees| {
+            partial_histories(&changes.with_omissions(ConflictReport {
+                compared_trees,
+                ..Default::default()
+            }))
+        });
+        assert_eq!(alone, None);
+        assert!(compared.unwrap().ends_with(": b.ex, c.ex"));
+    }
 }

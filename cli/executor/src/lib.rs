@@ -21,6 +21,7 @@ pub mod mcp_servers;
 mod mode;
 pub mod project_state;
 mod radar_link;
+pub mod recent_sessions;
 mod rule_files;
 pub mod rules;
 mod skills;

@@ -2,6 +2,7 @@
 
 use crate::Decision;
 use crate::error::Error;
+use crate::recent_sessions::{RecentSessions, SessionFile};
 use crate::source_hashes::Hashes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -10,6 +11,8 @@ use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
+/// The last session of each endpoint.
+const SESSIONS: &str = "session.json";
 /// The newest decisions, and those before them.
 const DECISIONS: [&str; 2] = ["decisions.ndjson", "decisions.earlier.ndjson"];
 /// Size from which the newest become the earlier ones: some thousand, so those that go belong to turns long finished.
@@ -21,11 +24,8 @@ pub struct ProjectState {
     dir: PathBuf,
     /// Of a worktree: the root and the state of the main checkout.
     main: Option<Box<(PathBuf, ProjectState)>>,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-struct LastSession {
-    session_id: String,
+    /// Through which sessions are used, as configured; empty for the private node.
+    endpoint: String,
 }
 
 impl ProjectState {
@@ -38,7 +38,14 @@ impl ProjectState {
         Ok(Self {
             dir: dir.to_owned(),
             main: None,
+            endpoint: String::new(),
         })
+    }
+
+    /// The same for a run that talks to `endpoint`.
+    #[must_use]
+    pub fn with_endpoint(self, endpoint: String) -> Self {
+        Self { endpoint, ..self }
     }
 
     /// The same for a worktree, which shares grants and test maps with the main checkout.
@@ -84,28 +91,32 @@ impl ProjectState {
         )
     }
 
-    /// The session this project used last.
-    pub fn last_session(&self) -> Option<String> {
-        let last: LastSession = self.read("session.json")?;
-        Some(last.session_id)
+    /// The sessions that this project used last.
+    pub fn recent_sessions(&self) -> RecentSessions {
+        RecentSessions {
+            file: self.read(SESSIONS),
+            endpoint: self.endpoint.clone(),
+        }
     }
 
     /// Remembers the session for `--continue`, `resume` and `undo`.
     pub fn remember_session(&self, session_id: &str) -> Result<(), Error> {
-        self.write(
-            "session.json",
-            &LastSession {
-                session_id: session_id.to_owned(),
-            },
-        )
+        self.update(SESSIONS, |file: &mut Option<SessionFile>| {
+            *file = Some(SessionFile::after(
+                file.as_ref(),
+                session_id,
+                &self.endpoint,
+            ));
+            Ok(())
+        })
     }
 
-    /// Goes back to an earlier session, or to none.
-    pub fn replace_session(&self, earlier: Option<&str>) -> Result<(), Error> {
-        match earlier {
-            Some(session_id) => self.remember_session(session_id),
+    /// Forgets the sessions that were used since `before`.
+    pub fn restore_sessions(&self, before: &RecentSessions) -> Result<(), Error> {
+        match &before.file {
+            Some(file) => self.write(SESSIONS, file),
             None => {
-                let _may_be_gone = fs::remove_file(self.dir.join("session.json"));
+                let _may_be_gone = fs::remove_file(self.dir.join(SESSIONS));
                 Ok(())
             }
         }
@@ -222,9 +233,12 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let place = dir.path().join("a/b");
         let state = ProjectState::open(&place).expect("a state");
-        assert_eq!(state.last_session(), None);
+        assert_eq!(state.recent_sessions().newest_here(), None);
         state.remember_session("s-1").expect("written");
-        assert_eq!(state.last_session().as_deref(), Some("s-1"));
+        assert_eq!(
+            state.recent_sessions().newest_here().as_deref(),
+            Some("s-1")
+        );
         let mode = fs::metadata(place.join("session.json"))
             .expect("a file")
             .permissions()
@@ -239,7 +253,7 @@ mod tests {
             0o700
         );
         fs::write(place.join("session.json"), "{").expect("damaged");
-        assert_eq!(state.last_session(), None);
+        assert_eq!(state.recent_sessions().newest_here(), None);
     }
 
     #[test]
@@ -255,7 +269,10 @@ mod tests {
                 });
             }
         });
-        assert_eq!(state.last_session().as_deref(), Some("s-1"));
+        assert_eq!(
+            state.recent_sessions().newest_here().as_deref(),
+            Some("s-1")
+        );
         assert_eq!(fs::read_dir(dir.path()).expect("a listing").count(), 1);
     }
 

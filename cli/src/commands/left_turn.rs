@@ -29,6 +29,10 @@ pub(super) fn offer(invocation: &Invocation, command: &Command) -> Result<(), Er
         if summary.as_ref().is_err_and(|error| error.retryable) {
             continue;
         }
+        // it may be a turn of another cluster, and is offered there
+        if summary.is_err() && state.recent_sessions().is_elsewhere(&session_id) {
+            continue;
+        }
         forget_left_turn(&state, &session_id);
         let Some(summary) = summary.ok().filter(is_running) else {
             continue;

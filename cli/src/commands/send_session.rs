@@ -165,7 +165,8 @@ async fn send(
         let includes = |path: &std::path::Path| {
             (options.include_untracked || created.contains(path)) && !ignored.contains(path)
         };
-        let own = own_work::read(root, &request, &store.files(tree)?, &includes)?;
+        let files = store.files(tree)?;
+        let own = own_work::read(root, &request, &files, &includes)?;
         if request.publish.is_some() {
             if !held.follows_senders_git {
                 own_work::check_for_earlier_node(&own)?;
@@ -176,6 +177,9 @@ async fn send(
             {
                 continue;
             }
+        }
+        for warning in checkout::lost_lists(&workplace.setup.list_files, &files) {
+            output.warn(&warning);
         }
         request.checkout = Some(own.checkout.clone());
         request.terms.uncommitted = origin::uncommitted(&own, request.remote.as_ref());
@@ -246,8 +250,9 @@ async fn send_seeds(
     let (root, terms) = (&workplace.project.root, &request.terms);
     output.progress("sending the dependencies");
     let hidden = HiddenFiles::of(workplace, rules)?;
+    let is_hidden = |path: &std::path::Path| hidden.why_unreadable(path).is_some();
     let (signatures, kept) =
-        dependencies::send(link, root, |path| hidden.why_unreadable(path).is_some()).await?;
+        dependencies::send(link, root, hidden.has_unreadable(), is_hidden).await?;
     request.dependencies = signatures;
     // a map names the functions of all files
     if hidden.is_empty() {

@@ -35,7 +35,7 @@ pub(super) fn run(invocation: &Invocation, path: &Path) -> Result<Exit, Error> {
         let mut terminated = signal(SignalKind::terminate()).map_err(|it| Error::internal(it.to_string()))?;
         let node_ended = async { tokio::io::copy(&mut tokio::io::stdin(), &mut tokio::io::sink()).await };
         tokio::select! {
-            ended = aiex_worker::serve(launch, invocation.environment.variables.clone(), leftovers.clone()) => Ok(ended.map(|()| Exit::Done)?),
+            ended = aiex_worker::serve(launch, invocation.environment.variables.clone(), invocation.environment.database_numbers(), leftovers.clone()) => Ok(ended.map(|()| Exit::Done)?),
             _ = terminated.recv() => Ok(Exit::Done),
             _ = node_ended, if is_child => Ok(Exit::Done),
         }

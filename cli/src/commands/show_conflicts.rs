@@ -5,14 +5,16 @@ use crate::args::ShowConflicts;
 use crate::environment::time_zone;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::{Invocation, Workplace};
+use crate::invocation::{Invocation, Workplace, default_session};
 use crate::present::diff::painted;
 use crate::present::table::time;
 use crate::theme::Theme;
 use crate::{session_history, turn};
 use aiex_client::Client;
 use aiex_display::one_line;
-use aiex_executor::footprint::{UnmergedChanges, is_in_repository, or_unsupported};
+use aiex_executor::footprint::{
+    UnmergedChanges, is_in_repository, or_unsupported, partial_histories,
+};
 use aiex_executor::tool_host;
 use aiex_proto::v1::{
     ConflictReport, ReportFootprintRequest, ShowConflictsRequest, TreeConflict, WhoAmIRequest,
@@ -21,14 +23,14 @@ use std::sync::Arc;
 
 pub(super) fn run(invocation: &Invocation, args: &ShowConflicts) -> Result<Exit, Error> {
     let named = invocation.named_session()?;
-    let here = || invocation.workplace().ok()?.state.last_session();
-    let report =
-        invocation.call(
-            async |client| match named.filter(|it| Some(it) != here().as_ref()) {
-                Some(session_id) => of_session(&client, session_id).await,
-                None => of_this_tree(invocation, &client).await,
-            },
-        )?;
+    let report = invocation.call(async |client| {
+        if let Some(session_id) = named
+            && last_here(invocation, &client).await.as_ref() != Some(&session_id)
+        {
+            return of_session(&client, session_id).await;
+        }
+        of_this_tree(invocation, &client).await
+    })?;
     invocation
         .output
         .either(&json_replies::derived(&report), |theme| {
@@ -53,6 +55,11 @@ pub(super) fn warn(invocation: &Invocation, workplace: &Workplace) {
     }
 }
 
+async fn last_here(invocation: &Invocation, client: &Client) -> Option<String> {
+    let recent = invocation.workplace().ok()?.state.recent_sessions();
+    default_session::among(client, &recent).await
+}
+
 async fn of_session(client: &Client, session_id: String) -> Result<ConflictReport, Error> {
     Ok(or_unsupported(
         client
@@ -75,14 +82,23 @@ async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<Confli
         invocation.output.warn("this repository has no network remote, so its other clones are not checked for conflicts; add one with: git remote add origin URL");
     }
     let mut session_id = String::new();
-    if let Some(last) = workplace.state.last_session()
+    let recent = workplace.state.recent_sessions();
+    if let Some(last) = default_session::among(client, &recent).await
         && let Ok(session) = session_history::summary(client, &last).await
     {
         // only the program that drives a turn knows the edit that waits for approval
         if ["running", "waiting"].contains(&&*session.state) {
             let report = of_session(client, last).await?;
             if report.not_checked.is_empty() {
-                return Ok(report);
+                return Ok(match unmerged_changes(invocation, &workplace).await {
+                    Ok(changes) => changes.with_omissions(report),
+                    Err(error) => {
+                        invocation.output.warn(&one_line(&format!(
+                            "the files that were not compared cannot be listed: {error}"
+                        )));
+                        report
+                    }
+                });
             }
         } else if session.state == "idle"
             && session.owner == client.who_am_i(WhoAmIRequest {}).await?.user
@@ -90,19 +106,7 @@ async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<Confli
             session_id = last;
         }
     }
-    let executor =
-        tool_host::open(invocation.tools_place(&workplace, &invocation.settings(None)?))?;
-    let changes = UnmergedChanges::read(
-        Arc::new(executor),
-        &project.root,
-        &workplace.settings.exclude,
-    )
-    .await?;
-    for path in &changes.skipped {
-        invocation.output.warn(&one_line(&format!(
-            "{path} was not compared: it is too large, is of another type, is not UTF-8 text, or only its permissions changed"
-        )));
-    }
+    let changes = unmerged_changes(invocation, &workplace).await?;
     let request = ReportFootprintRequest {
         session_id,
         project: project.name.clone(),
@@ -116,6 +120,26 @@ async fn of_this_tree(invocation: &Invocation, client: &Client) -> Result<Confli
         ..Default::default()
     };
     Ok(changes.report(client, request, Default::default()).await?)
+}
+
+/// Warns of each file that is left out.
+async fn unmerged_changes(
+    invocation: &Invocation,
+    workplace: &Workplace,
+) -> Result<UnmergedChanges, Error> {
+    let executor = tool_host::open(invocation.tools_place(workplace, &invocation.settings(None)?))?;
+    let changes = UnmergedChanges::read(
+        Arc::new(executor),
+        &workplace.project.root,
+        &workplace.settings.exclude,
+    )
+    .await?;
+    for path in &changes.skipped {
+        invocation.output.warn(&one_line(&format!(
+            "{path} was not compared: it is too large, is of another type, is not UTF-8 text, or only its permissions changed"
+        )));
+    }
+    Ok(changes)
 }
 
 fn text(report: &ConflictReport, with_callers: bool, theme: Theme) -> String {
@@ -135,6 +159,9 @@ fn text(report: &ConflictReport, with_callers: bool, theme: Theme) -> String {
             .flat_map(|(label, list)| list.iter().map(move |it| entry(label, it, theme))),
     );
     let mut end = one_line(&report.summary());
+    if let Some(remark) = partial_histories(report) {
+        end += &format!("\nNote: {}.", one_line(&remark));
+    }
     if callers.len() < report.callers.len() {
         end += &format!(
             "\n--callers lists {} more, where one side changes what the other calls.",

@@ -3,7 +3,7 @@
 use crate::args::ShowContext;
 use crate::error::Error;
 use crate::exit_code::Exit;
-use crate::invocation::{Invocation, is_session_id};
+use crate::invocation::{Invocation, default_session, is_session_id};
 use crate::output::printable;
 use crate::present::amounts::bar;
 use crate::present::table::table;
@@ -23,13 +23,12 @@ pub(super) fn run(invocation: &Invocation, args: ShowContext) -> Result<Exit, Er
     let workplace = invocation.workplace()?;
     let settings = invocation.settings(args.turn.model.as_deref())?;
     // Without any session the cluster itemises what a first turn would contain.
-    let last = workplace
-        .state
-        .last_session()
-        .filter(|_| !args.is_of_new_chat);
-    let session_id = match (&invocation.global.session, last) {
-        (None, None) if named.is_none() => String::new(),
-        _ => invocation.session_id(named.as_deref())?,
+    let session_id = if named.is_some() || invocation.global.session.is_some() {
+        invocation.session_id(named.as_deref())?
+    } else if args.is_of_new_chat {
+        String::new()
+    } else {
+        default_session::remembered(invocation, &workplace)?.unwrap_or_default()
     };
     let route = invocation.route(&settings)?;
     let reply = invocation.block_on(async {

@@ -40,16 +40,13 @@ impl LastStop {
             self.told.clear();
             return StopReply::Block(format!(
                 "Aiex verified this session's changes, and they fail. Fix the cause; do not skip, remove or weaken a test for it. \
-                 If the failure is intended or not yours, tell the user and stop.\n\n{:.TEXT_CHARS_MAX$}",
-                aiex_tools::describe(verdict)
+                 If the failure is intended or not yours, tell the user and stop.\n\n{}",
+                cut(&aiex_tools::describe(verdict))
             ));
         }
         key.clone_into(&mut self.told);
         self.blocks = 0;
-        let steps = format!(
-            "{:.TEXT_CHARS_MAX$}",
-            ladder(verdict, Theme { enabled: false })
-        );
+        let steps = cut(&ladder(verdict, Theme { enabled: false }));
         StopReply::Tell(match verdict.outcome() {
             VerdictOutcome::Passed => {
                 self.failures.clear();
@@ -66,6 +63,13 @@ impl LastStop {
 
 pub(crate) fn not_checked(cause: &str, remedy: &str) -> String {
     format!("Aiex: not checked: {cause}\n  {remedy}")
+}
+
+fn cut(text: &str) -> String {
+    match text.chars().count().saturating_sub(TEXT_CHARS_MAX) {
+        0 => text.to_owned(),
+        more => format!("{text:.TEXT_CHARS_MAX$}\n… {more} more characters"),
+    }
 }
 
 /// Without the numbers of lines, seeds and times, which differ for the same failure.
@@ -94,6 +98,11 @@ fn failures(verdict: &Verdict) -> BTreeSet<String> {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn a_long_verdict_says_what_is_left_out() {
+        assert!(cut(&"é".repeat(TEXT_CHARS_MAX + 7)).ends_with("é\n… 7 more characters"));
+    }
 
     /// Each word is a failure, a pass (`+`) or an obstacle (`?`); `B` stands for a block.
     #[test]

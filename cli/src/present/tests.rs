@@ -113,6 +113,33 @@ fn a_ladder_in_colour() {
 }
 
 #[test]
+fn hundreds_of_failures_follow_their_cause_and_are_counted() {
+    let names = Vec::from_iter((0..150).map(|number| format!("a_test.exs: test {number}")));
+    let detail = format!(
+        "newly failing (312):\n  {}\n  and 162 more\n  1) test 0 (ATest)",
+        names.join("\n  ")
+    );
+    let verdict: Verdict = serde_json::from_value(json!({"steps": [
+        {"name": "tests", "status": "failed", "detail": detail, "duration_ms": 1, "tests": {"newly_failing": names}},
+        {"name": "migrations", "status": "failed", "detail": "1 error", "duration_ms": 1},
+    ]}))
+    .expect("a verdict");
+    assert_eq!(
+        verification_line::ladder(&verdict, PLAIN),
+        format!(
+            "  tests ✗  migrations ✗\n    migrations: 1 error\n    newly failing (312):\n      {}\n      and 292 more\n      1) test 0 (ATest)",
+            names[..20].join("\n      ")
+        )
+    );
+    assert!(verification_line::whole_ladder(&verdict, PLAIN).contains("test 149"));
+    assert!(aiex_tools::describe(&verdict).starts_with("migrations failed"));
+    let comment = aiex_contract::forge_text::verdict(&verdict);
+    assert!(comment.find("1 error") < comment.find("newly failing"));
+    let cut = verdict.steps[1].findings_within(1);
+    assert_eq!(cut.as_deref(), Some("1\n… 6 more characters"));
+}
+
+#[test]
 fn a_passed_step_tells_what_it_found_and_left_out() {
     let step = |name: &str, detail: &str| VerdictStep {
         obstacle: None,

@@ -61,12 +61,10 @@ pub enum Error {
     #[error(transparent)]
     Call(#[from] aiex_tool_calls::Error),
     /// The file is not the one the caller saw, and the two changes do not merge.
-    #[error("`{path}` changed since it was read: its hash is {actual}, expected {expected}")]
-    Stale {
-        path: String,
-        expected: String,
-        actual: String,
-    },
+    ///
+    /// It names no hash: with the present one, a model could claim a version that it has not read.
+    #[error("`{path}` changed since it was read")]
+    Stale { path: String },
     #[error("the sandbox has no program `{program}`")]
     ProgramNotLent { program: String },
     #[error("the project is not in a Git repository")]

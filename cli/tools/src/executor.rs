@@ -7,6 +7,7 @@ mod agent_settings;
 mod apply;
 mod background_guard;
 mod background_writes;
+mod built_directories;
 mod checkpointing;
 mod code_graph;
 mod commands;
@@ -14,10 +15,12 @@ mod compact_edits;
 mod external_tools;
 mod finish_write;
 mod folder_rules;
+mod forbidden_files;
 mod guards;
 mod guess_path;
 mod ignored_files;
 mod inner_repositories;
+mod inner_settings;
 mod interrupted_calls;
 mod options;
 mod outcome_builder;
@@ -154,6 +157,8 @@ pub struct Executor {
     analysis: Option<Arc<dyn CodeAnalysis>>,
     background: BackgroundCommands,
     tunnel: Option<crate::Tunnel>,
+    /// Sets the test databases apart; `None` when tests use the person's own.
+    database_number: Option<u32>,
 }
 
 impl Executor {
@@ -180,7 +185,10 @@ impl Executor {
         let executor = Self {
             contents: Arc::new(Contents::open(&config.state_dir)?),
             ledger: Arc::new(Ledger::open(&config.state_dir)?),
-            rules: Arc::default(),
+            rules: Arc::new(FileRules {
+                project: config.project_root.clone(),
+                ..FileRules::default()
+            }),
             session: Arc::default(),
             grants: Arc::new(Mutex::new(GrantAnswers {
                 granted: config.policy.grants.iter().cloned().collect(),
@@ -189,6 +197,7 @@ impl Executor {
             offer: Arc::new(|_| None),
             analysis: None,
             tunnel: None,
+            database_number: database_number(&config)?,
             echo: None,
             background: BackgroundCommands::default(),
             memory: Arc::default(),
@@ -420,6 +429,11 @@ impl Executor {
         })
     }
 
+    /// On a limit that stopped nothing, so that no output names it. Proves no sandbox.
+    fn take_sandbox_remark(&self) -> Option<String> {
+        self.sandbox.get()?.take_remark()
+    }
+
     fn formatted_texts(&self) -> MutexGuard<'_, HashMap<String, bool>> {
         let mut texts = self
             .formatted
@@ -450,6 +464,18 @@ impl Executor {
 
 fn unreadable(error: aiex_tool_calls::Error) -> ToolOutcome {
     OutcomeBuilder::error(&error.into(), AccessLog::default())
+}
+
+/// `None` where the tests use the person's own database.
+fn database_number(config: &Config) -> Result<Option<u32>> {
+    if config.policy.share_test_database {
+        return Ok(None);
+    }
+    let directory = config.policy.database_numbers.as_deref();
+    if let Some(directory) = directory {
+        create_private(directory)?;
+    }
+    crate::database_numbers::number_of(&config.project_root, directory).map(Some)
 }
 
 /// Makes a directory that only its owner can enter.

@@ -13,6 +13,7 @@ mod code_analysis_trait;
 mod compiled_modules;
 mod confined_directory;
 mod content_store;
+mod database_numbers;
 mod digest;
 mod egress;
 mod error;

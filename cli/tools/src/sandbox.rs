@@ -71,7 +71,7 @@ pub(crate) use resident::ResidentProcess;
 use services::Services;
 pub(crate) use services::{accept_next, is_listening};
 pub use tier::Tier;
-use watchdog::Watchdog;
+use watchdog::{MissedEntries, Watchdog};
 #[cfg(target_os = "linux")]
 pub(crate) use write_watch::WriteWatch;
 
@@ -90,6 +90,7 @@ pub(crate) struct Sandbox {
     /// Holds what we give commands to load; never writable for them.
     scripts: PathBuf,
     limits: CommandLimits,
+    missed: MissedEntries,
     cancelled: Cancellation,
 }
 
@@ -127,6 +128,7 @@ impl Sandbox {
             scripts: place.join("scripts"),
             place,
             limits: policy.limits,
+            missed: MissedEntries::default(),
             cancelled,
         };
         let mut notes = Vec::new();
@@ -326,6 +328,11 @@ impl Sandbox {
         self.limits.explain(finished, has_scratch);
     }
 
+    /// Says that the files of a job were too many to count, if that happened since the last time.
+    pub(crate) fn take_remark(&self) -> Option<String> {
+        self.missed.take_remark()
+    }
+
     /// Starts a job and leaves it running, without services.
     pub(crate) fn start(&self, job: &Job) -> Result<ServerProcess> {
         let (command, companions) = self.prepare(&Job {
@@ -347,10 +354,12 @@ impl Sandbox {
             |mount: &&Mount| matches!(mount.access, Access::Write | Access::WriteUnprotected);
         let written = job.mounts.iter().filter(is_written);
         let written = written.map(|mount| mount.from.as_path());
-        Watchdog::new(
+        let mut watchdog = Watchdog::new(
             self.limits,
             written.chain([self.scratch.as_path()]).collect(),
-        )
+        );
+        watchdog.missed = self.missed.clone();
+        watchdog
     }
 
     fn prepare(&self, job: &Job) -> Result<(PreparedCommand, Companions)> {

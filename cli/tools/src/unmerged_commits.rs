@@ -10,4 +10,6 @@ pub struct UnmergedCommits {
     pub open_branches: Vec<String>,
     /// By path, the texts that they wrote, the newest first.
     pub versions: std::collections::BTreeMap<String, Vec<String>>,
+    /// The paths of which a limit has cut off older texts, or all.
+    pub lacking_versions: std::collections::BTreeSet<String>,
 }

@@ -32,6 +32,8 @@ pub(crate) struct Walk {
     pub(crate) unreadable: Vec<WorkspacePath>,
     /// Files and directories that Git ignores, other than those that are fetched or built.
     pub(crate) ignored: Vec<WorkspacePath>,
+    /// Entries of any kind that the filter left out by their name.
+    pub(crate) left_out: Vec<WorkspacePath>,
     /// The limit was met and files are missing.
     pub(crate) truncated: bool,
 }
@@ -133,7 +135,7 @@ impl Walker<'_> {
                 self.found.protected.push(path.clone());
             }
             match (kind, rules) {
-                _ if self.leaves_out(name) => {}
+                _ if self.leaves_out(name) => self.found.left_out.push(path),
                 (FileType::Directory, None) => directories.push((path, None)),
                 (FileType::Directory, Some(rules)) => match rules.enter(name.as_ref()) {
                     Some(rules) => directories.push((path, Some(rules))),

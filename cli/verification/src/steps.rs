@@ -233,7 +233,7 @@ pub fn describe(verdict: &Verdict) -> String {
         };
         format!("{} {}{detail}\n", step.name, step.status)
     };
-    let mut text: String = verdict.steps.iter().map(line).collect();
+    let mut text: String = verdict.steps_causes_first().into_iter().map(line).collect();
     if let Some(Obstacle { cause, remedy }) = verdict.obstacle() {
         text += &format!(
             "{UNCHECKED}{cause}\nThe cause is this machine, not the code. To fix it: {remedy}\n"

@@ -25,12 +25,15 @@ pub(crate) fn list(top: &Path, name: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-pub(crate) fn pack(top: &Path, paths: &[PathBuf]) -> io::Result<File> {
+/// Makes one archive of several directories, each with the paths to take from it.
+pub(crate) fn pack(sources: &[(&Path, &[PathBuf])]) -> io::Result<File> {
     let mut archive = tar::Builder::new(zstd::Encoder::new(tempfile::tempfile()?, 1)?);
     archive.follow_symlinks(false);
-    paths
-        .iter()
-        .try_for_each(|path| archive.append_path_with_name(top.join(path), path))?;
+    for (top, paths) in sources {
+        for path in *paths {
+            archive.append_path_with_name(top.join(path), path)?;
+        }
+    }
     let mut file = archive.into_inner()?.finish()?;
     file.rewind().map(|()| file)
 }

@@ -7,6 +7,7 @@ use aiex_contract::background::SEED_PART_BYTES;
 use aiex_executor::Error;
 use aiex_proto::v1::{GetSeedRequest, PutSeedRequest};
 use futures_util::stream::{self, StreamExt as _};
+use std::fs::File;
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
@@ -19,8 +20,19 @@ impl WorkerLink {
         top: &Path,
         paths: &[PathBuf],
     ) -> Result<(), Error> {
+        let file =
+            archive::pack(&[(top, paths)]).map_err(|error| Error::file("pack", top, error))?;
+        self.put_archive(names, top, file).await
+    }
+
+    /// `top` is what was packed, for errors.
+    pub(crate) async fn put_archive(
+        &self,
+        names: &[String],
+        top: &Path,
+        file: File,
+    ) -> Result<(), Error> {
         let failed = |error| Error::file("pack", top, error);
-        let file = archive::pack(top, paths).map_err(failed)?;
         let bytes = file.metadata().map_err(failed)?.len();
         if bytes > SEED_MIB_MAX << 20 {
             return Err(Error::refused(

@@ -165,6 +165,7 @@ impl WorkerRun {
             deny_list: setup.deny_list,
             ask_list: setup.ask_list,
             worker: Some(self.executor_id.clone()),
+            database_numbers: self.database_numbers.clone(),
             grants,
             ..ExecutorLocation::new(self.trees.root.clone(), self.state.clone())
         })

@@ -30,6 +30,8 @@ pub(crate) struct WorkerRun {
     pub(crate) trees: aiex_checkpoints::Config,
     pub(crate) state: ProjectState,
     pub(crate) variables: Variables,
+    /// See [`aiex_tools::Policy::database_numbers`].
+    pub(crate) database_numbers: Option<std::path::PathBuf>,
     pub(crate) leftovers: crate::Leftovers,
     /// As after the first compile.
     pub(crate) dependencies: crate::dependencies::SourceHashes,
@@ -56,6 +58,7 @@ pub(crate) struct ProjectLimits {
 pub async fn serve(
     mut launch: WorkerLaunch,
     variables: Variables,
+    users_database_numbers: std::path::PathBuf,
     leftovers: crate::Leftovers,
 ) -> Result<(), Error> {
     launch.directory = launch
@@ -97,6 +100,7 @@ pub async fn serve(
         link: link.clone(),
         built: Default::default(),
         dependencies: Default::default(),
+        database_numbers: database_numbers(&launch, users_database_numbers),
         launch,
         executor_id,
         status,
@@ -110,6 +114,18 @@ pub async fn serve(
         ended = tokio::task::spawn_blocking(move || runtime.block_on(run.do_job())) => ended.map_err(|it| Error::internal(it.to_string()))?,
     };
     tell_end(&link, ended).await
+}
+
+/// A private worker shares the user's database server, and the processes of a pool share its services.
+fn database_numbers(
+    launch: &WorkerLaunch,
+    users: std::path::PathBuf,
+) -> Option<std::path::PathBuf> {
+    if launch.is_private {
+        return Some(users);
+    }
+    let has_neighbours = !launch.is_pod && !launch.services.is_empty();
+    has_neighbours.then(|| launch.directory.with_file_name("test-databases"))
 }
 
 async fn tell_end(link: &WorkerLink, ended: Result<(), Error>) -> Result<(), Error> {

@@ -12,7 +12,7 @@ use aiex_policy::{AccessKind, PolicyDecision};
 use aiex_radar::FootprintBoard;
 use aiex_session::{EventStore as _, SessionId, SessionSummary, StoreError};
 use futures_util::stream::{self, StreamExt as _};
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -110,12 +110,17 @@ pub(crate) async fn sweep_regularly(services: Arc<Services>) {
             .unwrap_or_else(PoisonError::into_inner)
             .clear();
         radar.board.send_modify(|board| board.expire(now_unix_ms()));
-        let sessions = Vec::from_iter(radar.board.borrow().trees().filter_map(|it| it.session));
-        let looks = sessions.into_iter().map(|it| live_summary(services, it));
-        // a shard that does not answer is asked again next time
-        stream::iter(looks)
-            .buffer_unordered(SWEPT_AT_ONCE)
-            .count()
-            .await;
+        let sessions = radar.board.borrow().sessions();
+        forget_ended(services, sessions).await;
     }
+}
+
+/// Forgets the trees of those sessions that were erased or archived.
+async fn forget_ended(services: &Services, sessions: BTreeSet<SessionId>) {
+    let looks = sessions.into_iter().map(|it| live_summary(services, it));
+    // a shard that does not answer is asked again next time
+    stream::iter(looks)
+        .buffer_unordered(SWEPT_AT_ONCE)
+        .count()
+        .await;
 }

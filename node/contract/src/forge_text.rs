@@ -158,16 +158,15 @@ pub fn verdict(verdict: &Verdict) -> String {
                 .map(|it| format!(": {}", line(&format!("{it:.300}"))))
                 .unwrap_or_default()
         );
-        if let Some(findings) = step.findings() {
+    }
+    for step in verdict.steps_causes_first() {
+        if let Some(findings) = step.findings_within(DETAIL_CHARS_MAX) {
             let at = if step.name == crate::TEST_CHANGES_STEP {
                 0
             } else {
                 more.len()
             };
-            more.insert_str(
-                at,
-                &format!("\n{}", block(&format!("{findings:.DETAIL_CHARS_MAX$}"))),
-            );
+            more.insert_str(at, &format!("\n{}", block(&findings)));
         }
         if let Some(tests) = &step.tests {
             more += &list("Failing tests", &Vec::from_iter(tests.counted().cloned()));

@@ -49,9 +49,10 @@ impl Verdict {
     };
 
     pub fn outcome(&self) -> VerdictOutcome {
-        // source that parses and is formatted may still do anything
+        // source that parses and is formatted may still do anything, and the sandbox's step holds only remarks
         let is_evidence = |step: &VerdictStep| {
-            step.status == StepStatus::Passed && !["parse", "format"].contains(&&*step.name)
+            step.status == StepStatus::Passed
+                && !["parse", "format", "sandbox"].contains(&&*step.name)
         };
         if self.has_failed() {
             VerdictOutcome::Failed

@@ -83,6 +83,33 @@ pub fn install(from: &Path, commit: &str, root: &Path) -> Result<(), Error> {
     .map(drop)
 }
 
+/// Writes into the directory `into` a pack, with its index, of the commits, tags and trees of a repository in `project`.
+/// In place of the repository's own objects, it answers `git log` and `git describe`, and holds no file's contents.
+pub fn pack_without_contents(project: &Path, git_dir: &Path, into: &Path) -> Result<(), Error> {
+    let program = installed(project)?;
+    let git = |words: &[&str], input: &[u8]| {
+        let mut command = program.command(into);
+        // the working tree of a former submodule may be gone
+        command.envs([("GIT_DIR", git_dir), ("GIT_WORK_TREE", into)]);
+        run(command, words, input, into)
+    };
+    let objects = git(
+        &[
+            "rev-list",
+            "--objects",
+            "--all",
+            "--filter=blob:none",
+            "--filter-provided-objects",
+            "--missing=allow-any",
+        ],
+        &[],
+    )?;
+    let pack = git(&["pack-objects", "--quiet", "--stdout"], &objects)?;
+    let file = into.join("pack-history.pack");
+    std::fs::write(&file, pack).map_err(Error::file(into))?;
+    git(&["index-pack", &file.to_string_lossy()], &[]).map(drop)
+}
+
 fn pack(
     command: &dyn Fn() -> Command,
     commit: &str,

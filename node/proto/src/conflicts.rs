@@ -35,20 +35,24 @@ impl TreeConflict {
 }
 
 impl ConflictReport {
+    /// The working trees that could not be compared and why, if there are any; to follow a colon.
+    pub fn dropped(&self) -> Option<String> {
+        (self.dropped_trees > 0).then(|| {
+            format!(
+                "{}, whose changes the node dropped at its memory limit; each returns with its next turn",
+                counted(self.dropped_trees as usize, "other working tree")
+            )
+        })
+    }
+
     /// One line that also says how much was compared.
     pub fn summary(&self) -> String {
-        let counted =
-            |count: usize, word| format!("{count} {word}{}", if count == 1 { "" } else { "s" });
         if !self.not_checked.is_empty() {
             return format!("Not checked: {}.", self.not_checked);
         }
-        let dropped = match self.dropped_trees {
-            0 => String::new(),
-            count => format!(
-                " Not compared: {}, whose changes the node dropped at its memory limit; each returns with its next turn.",
-                counted(count as usize, "other working tree")
-            ),
-        };
+        let dropped = self
+            .dropped()
+            .map_or_else(String::new, |trees| format!(" Not compared: {trees}."));
         if self.compared_trees == 0 && self.dropped_trees == 0 {
             return "Nothing to compare: no other session of your team has reported changes to this project.".to_owned();
         }
@@ -64,4 +68,8 @@ impl ConflictReport {
             counted(self.compared_trees as usize, "other working tree"),
         )
     }
+}
+
+fn counted(count: usize, word: &str) -> String {
+    format!("{count} {word}{}", if count == 1 { "" } else { "s" })
 }

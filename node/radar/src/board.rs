@@ -3,7 +3,7 @@
 use crate::Footprint;
 use aiex_contract::SessionId;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const IDLE_MS_MAX: i64 = 24 * 3_600_000;
@@ -104,6 +104,13 @@ impl FootprintBoard {
     /// The trees whose changes were dropped at a limit, so that a report can say that it lacks them.
     pub fn dropped(&self) -> impl Iterator<Item = &LiveTree> {
         self.dropped.values()
+    }
+
+    /// The sessions of all trees, also of dropped ones.
+    pub fn sessions(&self) -> BTreeSet<SessionId> {
+        let kept = self.trees().filter_map(|tree| tree.session);
+        let dropped = self.dropped().filter_map(|tree| tree.session);
+        kept.chain(dropped).collect()
     }
 
     /// Keeps a report, unless a later one is known. `is_copy`: another node took it.

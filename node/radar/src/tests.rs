@@ -282,6 +282,26 @@ fn the_board_knows_what_it_dropped_until_that_returns_or_expires() {
 }
 
 #[test]
+fn the_session_of_a_dropped_tree_is_listed_until_it_is_forgotten() {
+    let changed = footprint(&[price("a + b", "b + a")]);
+    let session = aiex_contract::SessionId::from_bytes([1; 16]);
+    let mut board = FootprintBoard::default();
+    for number in 0..=256_i64 {
+        let tree = LiveTree {
+            key: TreeKey::new("shop", "ben", &number.to_string(), ""),
+            session: (number == 0).then_some(session),
+            reported_unix_ms: number,
+            footprint: changed.clone(),
+            ..Default::default()
+        };
+        board.put(Arc::new(tree), false);
+    }
+    assert_eq!((board.dropped().count(), board.sessions().len()), (1, 1));
+    board.forget(|tree| tree.session == Some(session));
+    assert_eq!((board.dropped().count(), board.sessions().len()), (0, 0));
+}
+
+#[test]
 fn a_branch_that_was_made_from_another_parts_at_their_common_version() {
     let branch = |now| Footprint {
         versions: Arc::new(

@@ -56,6 +56,11 @@ impl CallHistory {
         self.plans.get(call_id)?.1.as_ref()
     }
 
+    /// The cluster then takes no other answer.
+    pub(super) fn is_decided(&self, call_id: &str) -> bool {
+        self.was_decided_live(call_id) || self.decided_earlier.contains(call_id)
+    }
+
     pub(super) fn was_decided_live(&self, call_id: &str) -> bool {
         self.decided_live.contains(call_id)
     }

@@ -1,6 +1,7 @@
 //! Calls at a real tree, with the session's own rules in the place of a node.
 
 mod desk;
+mod guards;
 mod histories;
 mod needs;
 

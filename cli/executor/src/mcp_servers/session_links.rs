@@ -1,12 +1,12 @@
 //! The servers that run for one session, so that their state, such as an open browser, outlasts a turn.
 
-use super::{McpTransport, link::ServerLink};
+use super::{McpTransport, PinnedServer, link::ServerLink};
 use crate::now_unix_ms;
 use crate::tool_host::ExecutorLocation;
 use aiex_contract::{ExternalTool, Restrictions};
 use aiex_mcp::Error;
 use aiex_tools::Executor;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -28,6 +28,10 @@ struct KeptLinks {
     /// The policy's rules about files, as of the last call. All commands among the links were started under them.
     file_rules: Restrictions,
     adding: Vec<Addition>,
+    /// Those of an editor that are not pinned yet. It names them only when it opens the session.
+    of_editor: BTreeMap<String, McpTransport>,
+    /// Of additions that were tried again before [`ServerLinks::missing`] heard of them.
+    failures: Vec<String>,
     /// Each is told once in a session.
     warnings: std::collections::HashSet<String>,
 }
@@ -40,17 +44,31 @@ struct Addition {
 }
 
 impl ServerLinks {
-    /// Pins a server on a thread that ends when it has answered, or its time is up. Each turn tries again.
+    /// Keeps an editor's server among [`Self::awaited_of_editor`] until it is pinned.
+    pub fn await_of_editor(&self, name: String, transport: McpTransport) {
+        self.kept().of_editor.insert(name, transport);
+    }
+
+    /// The editor's servers that a turn has to try again.
+    #[must_use]
+    pub fn awaited_of_editor(&self, pinned: &[PinnedServer]) -> BTreeMap<String, McpTransport> {
+        let mut kept = self.kept();
+        kept.of_editor.retain(|name, transport| {
+            !pinned
+                .iter()
+                .any(|known| known.name == *name && known.transport.extends(transport))
+        });
+        kept.of_editor.clone()
+    }
+
+    /// Tries once to pin a server, on a thread that ends when it has answered, or its time is up.
     pub fn add_in_background(
         &self,
         place: &ExecutorLocation,
         name: String,
         transport: McpTransport,
     ) {
-        let is_starting = |addition: &Addition| {
-            addition.name == name && addition.failure.try_recv() == Err(TryRecvError::Empty)
-        };
-        if self.kept().adding.iter().any(is_starting) {
+        if self.is_starting(&name) {
             return;
         }
         let is_new = place.state.update(
@@ -76,7 +94,11 @@ impl ServerLinks {
         });
         std::thread::spawn(move || {
             let listed = super::tools_of(&place, &transport);
-            let failure = super::add(&place.state, name, transport, listed).err();
+            let failure = super::add(&place.state, name.clone(), transport, listed).err();
+            if failure.is_none() {
+                // it must not come back when the person removes it
+                place.links.kept().of_editor.remove(&name);
+            }
             failure.map(|error| {
                 tell.send(match error {
                     crate::Error::Refused { message, hint, .. } => format!("{message}; {hint}"),
@@ -89,7 +111,8 @@ impl ServerLinks {
     /// Warnings about those that were to be added and are not there.
     #[must_use]
     pub fn missing(&self) -> Vec<String> {
-        let (mut adding, mut warnings) = (std::mem::take(&mut self.kept().adding), Vec::new());
+        let mut adding = std::mem::take(&mut self.kept().adding);
+        let mut warnings = std::mem::take(&mut self.kept().failures);
         adding.retain_mut(|it| {
             let left = u64::try_from(it.awaited_until_unix_ms - now_unix_ms()).unwrap_or(0);
             let heard = it.failure.recv_timeout(Duration::from_millis(left));
@@ -175,6 +198,18 @@ impl ServerLinks {
         }
     }
 
+    fn is_starting(&self, name: &str) -> bool {
+        let kept = &mut *self.kept();
+        let mut is_starting = false;
+        for addition in kept.adding.iter().filter(|addition| addition.name == name) {
+            match addition.failure.try_recv() {
+                Ok(failure) => kept.failures.push(failure),
+                Err(error) => is_starting |= error == TryRecvError::Empty,
+            }
+        }
+        is_starting
+    }
+
     fn kept(&self) -> MutexGuard<'_, KeptLinks> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -183,5 +218,36 @@ impl ServerLinks {
 impl std::fmt::Debug for ServerLinks {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter.write_str("ServerLinks")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_editors_server_is_awaited_until_it_is_pinned_and_its_failure_is_told() {
+        let links = ServerLinks::default();
+        let server = PinnedServer {
+            name: "late".to_owned(),
+            transport: McpTransport::command("late", Vec::new(), Vec::new()),
+            tools: Vec::new(),
+        };
+        links.await_of_editor(server.name.clone(), server.transport.clone());
+        let (tell, failure) = sync_channel(1);
+        links.kept().adding.push(Addition {
+            name: server.name.clone(),
+            awaited_until_unix_ms: 0,
+            failure,
+        });
+        assert!(links.is_starting("late"));
+        tell.send("it is down".to_owned()).unwrap();
+        drop(tell);
+        assert!(!links.is_starting("late"));
+        assert_eq!(links.missing(), ["it is down"]);
+
+        assert!(links.awaited_of_editor(&[]).contains_key("late"));
+        assert!(links.awaited_of_editor(&[server]).is_empty());
+        assert!(links.awaited_of_editor(&[]).is_empty());
     }
 }

@@ -10,7 +10,7 @@ const NAMED_MAX: usize = 5;
 const SESSIONS_MAX: usize = 8;
 const FOR_MODEL: &str = "Your change was made. This working tree conflicts with other unmerged work; say so in your answer, and undo nothing for it:";
 
-/// Ids of conflicts that were told.
+/// What was told: ids of conflicts, and for the person also skipped paths and the limits that were met.
 #[derive(Default, Clone, PartialEq, Serialize, Deserialize)]
 struct Remembered {
     person: BTreeSet<String>,
@@ -38,20 +38,21 @@ impl ToldConflicts {
         }
     }
 
-    /// The lines about new conflicts, and those about new overlaps.
+    /// The lines about new conflicts, and those about new overlaps and what a limit left out.
     pub(crate) fn for_person(&mut self, report: ConflictReport) -> [Vec<String>; 2] {
         let skipped = if report.compared_trees > 0 {
             &report.skipped_paths[..]
         } else {
             &[]
         };
+        let limits = limits_met(&report);
         let ids = BTreeSet::from_iter(
             report
                 .conflicts
                 .iter()
                 .chain(&report.overlaps)
                 .map(|it| it.id.clone())
-                .chain(skipped.iter().cloned()),
+                .chain(skipped.iter().chain(&limits).cloned()),
         );
         let known = self.update(|it| std::mem::replace(&mut it.person, ids));
         let mut told = [
@@ -79,6 +80,7 @@ impl ToldConflicts {
                 aiex_checkpoints::named(&new)
             ));
         }
+        told[1].extend(limits.into_iter().filter(|line| !known.contains(line)));
         self.present = report.conflicts;
         told
     }
@@ -120,6 +122,19 @@ impl ToldConflicts {
     }
 }
 
+/// A line for each limit that makes a report incomplete.
+fn limits_met(report: &ConflictReport) -> Vec<String> {
+    let dropped = report
+        .dropped()
+        .map(|trees| format!("not checked for conflicts: {trees}"));
+    let left_out = (report.left_out > 0).then(|| {
+        "more conflicts and overlaps were found than a report holds; the rest are not shown"
+            .to_owned()
+    });
+    let partial = crate::footprint::partial_histories(report);
+    dropped.into_iter().chain(left_out).chain(partial).collect()
+}
+
 fn lines(
     list: &[TreeConflict],
     known: &BTreeSet<String>,
@@ -155,5 +170,38 @@ mod tests {
             remarks.map(|it| it.ends_with("logo.png")),
             [false, true, false]
         );
+    }
+
+    #[test]
+    fn a_limit_of_the_node_is_told_once_while_it_lasts() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut told =
+            ToldConflicts::new(ProjectState::open(directory.path()).unwrap(), String::new());
+        for (dropped_trees, left_out, expected) in [
+            (
+                2,
+                0,
+                Some("2 other working trees, whose changes the node dropped"),
+            ),
+            (2, 0, None),
+            (0, 7, Some("than a report holds")),
+            (0, 8, None),
+            (2, 0, Some("2 other working trees")),
+        ] {
+            let [_, remarks] = told.for_person(ConflictReport {
+                dropped_trees,
+                left_out,
+                ..Default::default()
+            });
+            assert_eq!(
+                remarks.len(),
+                usize::from(expected.is_some()),
+                "{remarks:?}"
+            );
+            assert!(
+                expected.is_none_or(|words| remarks[0].contains(words)),
+                "{remarks:?}"
+            );
+        }
     }
 }

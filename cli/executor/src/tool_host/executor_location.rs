@@ -30,6 +30,8 @@ pub struct ExecutorLocation {
     pub state: ProjectState,
     pub allow_unchecked: bool,
     pub share_test_database: bool,
+    /// See [`Policy::database_numbers`].
+    pub database_numbers: Option<PathBuf>,
     pub keep_failed: bool,
     pub strict_migrations: bool,
     pub tests_ms_max: Option<u64>,
@@ -71,6 +73,7 @@ impl ExecutorLocation {
             declined: Vec::new(),
             allow_unchecked: false,
             share_test_database: false,
+            database_numbers: None,
             keep_failed: false,
             strict_migrations: false,
             tests_ms_max: None,
@@ -159,6 +162,7 @@ pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
             declined: place.declined,
             allow_unchecked: place.allow_unchecked,
             share_test_database: place.share_test_database,
+            database_numbers: place.database_numbers,
             worker: place.worker,
             repository: place.state.main_checkout().map(|(root, state)| {
                 aiex_tools::SharedRepository {

@@ -40,11 +40,17 @@ pub enum Preparation {
 pub(crate) struct Workbench {
     executor: Arc<Executor>,
     servers: Connections,
+    /// The records and warnings that came with an outdated call, such as on background commands. The next call has them.
+    untold: (Vec<aiex_contract::FileAccess>, Vec<String>),
 }
 
 impl Workbench {
     pub(crate) fn new(executor: Arc<Executor>, servers: Connections) -> Self {
-        Self { executor, servers }
+        Self {
+            executor,
+            servers,
+            untold: Default::default(),
+        }
     }
 
     /// `None` for a request that has its own way back.
@@ -92,11 +98,16 @@ impl Workbench {
             is_outdated = outcome.is_none();
             outcome.unwrap_or_else(|| super::failed("nothing was changed"))
         };
-        let (outcome, warning) = executor.with_checkpoint(&call, prepared.as_deref(), run);
+        let (mut outcome, warning) = executor.with_checkpoint(&call, prepared.as_deref(), run);
         let call_id = call.call_id;
+        let (accesses, warnings) = &mut self.untold;
+        warnings.extend(warning);
         if is_outdated {
+            accesses.append(&mut outcome.accesses);
             return HostEvent::Outdated(call_id);
         }
+        outcome.accesses.append(accesses);
+        let warning = (!warnings.is_empty()).then(|| std::mem::take(warnings).join("; "));
         HostEvent::Finished(Box::new(Finished {
             call_id,
             outcome,

@@ -97,7 +97,7 @@ fn answer(
         .output
         .progress("a model is reviewing the changes");
     let state = invocation.workplace()?.state;
-    let last_session = state.last_session();
+    let sessions_before = state.recent_sessions();
     let ask = Ask {
         text: vec![text],
         turn: args.asked.clone(),
@@ -129,7 +129,7 @@ fn answer(
     let last = invocation.block_on(async { Ok(ended.recv().await.unwrap_or_default()) });
     requests.in_flight.finish(|| true);
     // `--continue` and `undo` go on meaning the session that was reviewed
-    state.replace_session(last_session.as_deref())?;
+    state.restore_sessions(&sessions_before)?;
     let last = last?;
     if let Ok(usage) = Usage::deserialize(&last["result"]["usage_with_subtasks"])
         && usage != Usage::default()

@@ -14,8 +14,8 @@ use aiex_contract::{ErrorCode, PathRule, Restrictions};
 use aiex_project_files::Directory;
 use aiex_tools::Grant;
 use serde::Serialize;
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 /// A worker has its own, or gets them in another way.
 const UNMENTIONED: [&str; 4] = [".git", "_build", "deps", PROJECT_FILE];
@@ -45,7 +45,12 @@ impl<'r> HiddenFiles<'r> {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.by_policy.is_empty() && self.by_deny_list.is_empty() && self.excluded.is_empty()
+        !self.has_unreadable() && self.excluded.is_empty()
+    }
+
+    /// Whether there is a rule for [`Self::why_unreadable`].
+    pub(super) fn has_unreadable(&self) -> bool {
+        !self.by_policy.is_empty() || !self.by_deny_list.is_empty()
     }
 
     /// Only these hold in `deps`: `exclude` is about the sources, and may well name `deps` or `priv`.
@@ -104,12 +109,6 @@ pub(super) fn request(
             )));
         }
     }
-    for source in &workplace.setup.local_lists {
-        invocation.output.warn(&printable(&format!(
-            "the deny and ask lists of {source} do not hold on a worker, though files that may not be read stay here; \
-            a worker obeys the project's .claude/settings.json and the policy"
-        )));
-    }
     grants.retain(|it| !matches!(it, Grant::Need(_) | Grant::Hook(_) | Grant::File(_)));
     let publish = (options.branch || options.pull_request || options.add_to.is_some()).then_some(
         PublishTerms {
@@ -144,7 +143,7 @@ pub(super) fn read(
     store: &mut Checkpoints<'_>,
     workplace: &Workplace,
     rules: &Restrictions,
-    ignored: &std::collections::BTreeSet<std::path::PathBuf>,
+    ignored: &BTreeSet<PathBuf>,
 ) -> Result<(ObjectId, Vec<LeftBehind>), Error> {
     let root = &workplace.project.root;
     let top = Directory::top(root);
@@ -184,6 +183,18 @@ pub(super) fn read(
             }
         });
     Ok((tree, left.collect()))
+}
+
+/// A warning for each file with a deny or ask list that is not among the `sent` ones.
+pub(super) fn lost_lists(list_files: &[String], sent: &BTreeSet<PathBuf>) -> Vec<String> {
+    let lost = list_files.iter().filter(|it| !sent.contains(Path::new(it)));
+    lost.map(|source| {
+        format!(
+            "{source} is not sent, so its deny and ask lists do not hold on the worker, though files that may not be read \
+            stay here; a worker obeys the policy, and the project's .claude/settings.json unless Git ignores it"
+        )
+    })
+    .collect()
 }
 
 pub(super) fn lines(left: &[LeftBehind]) -> Vec<String> {
@@ -228,4 +239,17 @@ fn check_path_dependencies(workplace: &Workplace) -> Result<(), Error> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_is_lost_exactly_when_its_file_is_not_sent() {
+        let lists = [".claude/settings.json", ".claude/settings.local.json"].map(str::to_owned);
+        let warnings = lost_lists(&lists, &BTreeSet::from([PathBuf::from(&lists[1])]));
+        assert_eq!(warnings.len(), 1);
+        assert!(warnings[0].starts_with(".claude/settings.json is not sent"));
+    }
 }

@@ -1,5 +1,5 @@
-//! Disables what a background command leaves for other programs to run. It may run for hours, so what the sandbox saw
-//! somebody else create meanwhile is left alone.
+//! Disables what a background command leaves for other programs to run, and finds the forbidden files that it creates.
+//! It may run for hours, so what the sandbox saw somebody else create meanwhile is left alone.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,14 +12,16 @@ use aiex_project_files::is_fetched_or_built;
 
 use super::{
     Executor,
-    agent_settings::{AbsentSettings, InnerSettings},
-    inner_repositories::InnerRepositories,
+    agent_settings::AbsentSettings,
+    forbidden_files::{Breaches, ForbiddenFiles},
+    inner_repositories::{InnerRepositories, search},
+    inner_settings::InnerSettings,
 };
-use crate::ToolOutcome;
+use crate::{Root, ToolOutcome, sandbox::Masks};
 
 /// Made before the command starts.
 pub(super) struct BackgroundGuard {
-    root: PathBuf,
+    project: Root,
     settings: AbsentSettings,
     inner_settings: InnerSettings,
     repositories: Option<InnerRepositories>,
@@ -29,19 +31,26 @@ pub(super) struct BackgroundGuard {
     approved: BTreeMap<PathBuf, String>,
     /// A remark that stays true is made once.
     said: Vec<String>,
+    /// With the masks that it started under. `None` where no rule is about files.
+    forbidden: Option<(ForbiddenFiles, Masks)>,
+    /// Each breach is told once.
+    told_breaches: BTreeSet<String>,
 }
 
 impl BackgroundGuard {
-    pub(super) fn start(tools: &Executor) -> Self {
-        let root = tools.config.project_root.clone();
+    pub(super) fn start(tools: &Executor, masks: Option<Masks>) -> Self {
+        let project = tools.workspace.project().clone();
+        let found = search(&project);
         Self {
-            settings: AbsentSettings::of(&root).with(tools.git().absent_settings()),
-            inner_settings: InnerSettings::of(tools.workspace.project()),
-            repositories: InnerRepositories::of(tools),
+            settings: AbsentSettings::of(project.location()).with(tools.git().absent_settings()),
+            inner_settings: InnerSettings::of(&project, found.as_ref()),
+            repositories: InnerRepositories::of(tools, found.as_ref()),
             written: BTreeSet::new(),
             approved: BTreeMap::new(),
             said: Vec::new(),
-            root,
+            forbidden: masks.map(|masks| (ForbiddenFiles::of(tools), masks)),
+            told_breaches: BTreeSet::new(),
+            project,
         }
     }
 
@@ -54,7 +63,9 @@ impl BackgroundGuard {
         };
         for change in &edit.changes {
             if let Some(text) = &change.after
-                && self.settings.covers(&self.root.join(&change.path))
+                && self
+                    .settings
+                    .covers(&self.project.location().join(&change.path))
                 && !is_by_command(&change.path)
             {
                 self.approved
@@ -65,25 +76,52 @@ impl BackgroundGuard {
 
     /// `writers` are the command's since the last look; without them, it may have written anything. Gives a remark on each.
     pub(super) fn look(&mut self, writers: Option<&Writers>) -> Vec<String> {
-        let root = &self.root;
+        let root = self.project.location();
         let mut remarks = self
             .settings
             .only(root, |place| {
                 may_have_created(writers, root, place) && !is_approved(&self.approved, root, place)
             })
             .put_aside(root);
-        remarks.extend(self.inner_settings.look(root, writers));
+        let found = search(&self.project);
+        // it may run for hours, so without this evidence the change is likely the person's
+        let is_seen = |path: &Path| {
+            writers.is_some_and(|writers| {
+                writers.alone.contains(path) || writers.shared.contains(path)
+            })
+        };
+        let mut lasting = self.inner_settings.look(found.as_ref(), writers, is_seen);
+        // after a search, each remark on a setting is about a new write
+        if found.is_some() {
+            remarks.append(&mut lasting);
+        }
         if let Some(repositories) = &self.repositories {
-            let now = repositories.disable_planted(false, |git| {
+            lasting.extend(repositories.disable_planted(found.as_ref(), false, |git| {
                 if may_have_created(writers, root, git) {
                     self.written.insert(git.to_owned());
                 }
                 self.written.contains(git)
-            });
-            let before = std::mem::replace(&mut self.said, now.clone());
-            remarks.extend(now.into_iter().filter(|remark| !before.contains(remark)));
+            }));
         }
+        let before = std::mem::replace(&mut self.said, lasting.clone());
+        remarks.extend(
+            lasting
+                .into_iter()
+                .filter(|remark| !before.contains(remark)),
+        );
         remarks
+    }
+
+    /// Those that are new. `writers` are as for [`Self::look`].
+    pub(super) fn breaches(&mut self, writers: Option<&Writers>) -> Breaches {
+        let Some((forbidden, before)) = &self.forbidden else {
+            return Breaches::default();
+        };
+        let root = self.project.location();
+        let mut changed =
+            forbidden.changed_since(before, |place| may_have_created(writers, root, place));
+        changed.retain(|breach| self.told_breaches.insert(breach.to_string()));
+        Breaches::of(&changed, "a background command")
     }
 }
 
@@ -125,16 +163,19 @@ mod tests {
 
     #[test]
     fn without_a_watch_only_what_an_edit_wrote_stays() {
-        let project = tempfile::tempdir().unwrap();
-        let root = project.path();
+        let place = tempfile::tempdir().unwrap();
+        let project = Root::open(place.path(), true).unwrap();
+        let root = project.location();
         let mut guard = BackgroundGuard {
-            root: root.to_owned(),
+            project: project.clone(),
             settings: AbsentSettings::of(root),
-            inner_settings: InnerSettings::of(&crate::Root::open(root, true).unwrap()),
+            inner_settings: InnerSettings::of(&project, search(&project).as_ref()),
             repositories: None,
             written: BTreeSet::new(),
             approved: BTreeMap::new(),
             said: Vec::new(),
+            forbidden: None,
+            told_breaches: BTreeSet::new(),
         };
         fs::create_dir(root.join(".codex")).unwrap();
         for path in [".mcp.json", ".codex/config.toml"] {

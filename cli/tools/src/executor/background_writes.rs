@@ -7,7 +7,8 @@ use aiex_contract::Writers;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    background_guard::BackgroundGuard, ignored_files::IgnoredFiles, session_record::SessionRecord,
+    background_guard::BackgroundGuard, forbidden_files::Breaches, ignored_files::IgnoredFiles,
+    session_record::SessionRecord,
 };
 use crate::{
     ToolOutcome,
@@ -22,8 +23,10 @@ pub(crate) struct BackgroundWrites {
     session: Option<(Config, SessionRecord)>,
     /// Recorded, and not yet named to the person.
     unnamed: BTreeSet<PathBuf>,
-    /// The same for remarks on settings and repositories that were disabled.
-    disabled: Vec<String>,
+    /// The same for remarks on forbidden files, and on settings and repositories that were disabled.
+    remarks: Vec<String>,
+    /// Not yet in the outcome of a call, by which they reach the model and the audit log.
+    breaches: Breaches,
     ignored: IgnoredFiles,
 }
 
@@ -105,9 +108,7 @@ impl BackgroundWrites {
         // before the look, so that a command's last write is in it
         let have_ended = Vec::from_iter(self.commands.iter().map(|command| (command.has_ended)()));
         let mut seen = self.writers(WriteWatch::take);
-        for (command, writers) in self.commands.iter_mut().zip(&seen) {
-            self.disabled.extend(command.guard.look(writers.as_ref()));
-        }
+        self.run_guards(&seen);
         let mark = self
             .session
             .as_ref()
@@ -177,11 +178,26 @@ impl BackgroundWrites {
         (!notices.is_empty()).then(|| notices.join("; "))
     }
 
-    /// On what was disabled, and on ignored files.
+    pub(super) fn take_breaches(&mut self) -> Breaches {
+        std::mem::take(&mut self.breaches)
+    }
+
+    /// On what was disabled, and on forbidden and ignored files.
     pub(crate) fn take_remarks(&mut self) -> Vec<String> {
-        let mut remarks = std::mem::take(&mut self.disabled);
+        let mut remarks = std::mem::take(&mut self.remarks);
         remarks.extend(self.ignored.take_notices("a background command"));
         remarks
+    }
+
+    /// `seen` has the writers of each command.
+    fn run_guards(&mut self, seen: &[Option<Writers>]) {
+        for (command, writers) in self.commands.iter_mut().zip(seen) {
+            self.remarks.extend(command.guard.look(writers.as_ref()));
+            let breaches = command.guard.breaches(writers.as_ref());
+            self.remarks.extend_from_slice(&breaches.remarks);
+            self.breaches.remarks.extend(breaches.remarks);
+            self.breaches.accesses.extend(breaches.accesses);
+        }
     }
 
     fn writers(&self, read: fn(&WriteWatch) -> Option<Writers>) -> Vec<Option<Writers>> {

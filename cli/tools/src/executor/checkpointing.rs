@@ -64,6 +64,8 @@ impl Executor {
         if (has_written_before || has_written || may_write_later) && !is_last_check {
             self.ask_for_last_check(&mut outcome);
         }
+        let breaches = self.background.writes().take_breaches();
+        breaches.add_to(&mut outcome);
         let mut notices =
             Vec::from_iter(warning.or_else(|| self.background.writes().take_notice()));
         notices.extend(
@@ -71,6 +73,8 @@ impl Executor {
                 .ignored()
                 .take_notices("the check of an edit"),
         );
+        notices.append(&mut self.memory().notices);
+        notices.extend(self.take_sandbox_remark());
         (outcome, (!notices.is_empty()).then(|| notices.join("; ")))
     }
 

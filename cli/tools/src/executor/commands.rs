@@ -259,10 +259,7 @@ impl Executor {
     ) -> Result<Finished> {
         let guard = planted_files::PlantedFileGuard::start(self);
         let finished = self.run_checked(wanted, watch, trail);
-        // what Git brings back from a branch or a stash is the person's
-        let writers = watch
-            .filter(|_| !self.approved().needs.contains(&Need::Git))
-            .and_then(WriteWatch::peek);
+        let writers = watch.and_then(WriteWatch::peek);
         let has_fetched = downloads::fetches_dependencies(&wanted.parts());
         let planted = guard.finish(has_fetched, writers.as_ref());
         let mut finished = finished?;
@@ -275,7 +272,7 @@ impl Executor {
         for remark in remarks.iter().flatten() {
             finished.remark(remark);
         }
-        if let Some(remark) = self.remark_on_test_database(wanted) {
+        if let Some(remark) = self.remark_on_test_database(wanted, &finished.stdout) {
             finished.remark(remark);
         }
         Ok(finished)
@@ -384,6 +381,9 @@ impl Executor {
         }
         if wanted.background {
             self.check_background(wanted)?;
+        }
+        if !access.is_outside() {
+            self.check_hosts()?;
         }
         if access.is_outside() && (name.contains('/') || self.search_path().find(name).is_some()) {
             return Ok(());

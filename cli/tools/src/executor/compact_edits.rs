@@ -69,8 +69,6 @@ impl Executor {
             .into(),
             false => Error::Stale {
                 path: path.to_owned(),
-                expected: expected.to_owned(),
-                actual: actual.clone(),
             },
         })
     }

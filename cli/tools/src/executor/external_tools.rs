@@ -2,7 +2,11 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
-use super::{Executor, outcome_builder::OutcomeBuilder};
+use super::{
+    Executor,
+    forbidden_files::{Breaches, ForbiddenFiles},
+    outcome_builder::OutcomeBuilder,
+};
 use crate::{
     ToolCall, ToolOutcome, ToolStatus,
     access_log::AccessLog,
@@ -45,6 +49,8 @@ impl Executor {
         self.note_yes(call);
         self.ledger
             .intend(&key, &Intent::Command { repeatable: false })?;
+        // where masks cannot be had, no server runs in the sandbox
+        let masks = self.project_masks().ok().flatten();
         let (status, output, images) = work();
         let mut trail = AccessLog::default();
         trail.allowed("execute", &call.name, output.len() as u64);
@@ -52,6 +58,10 @@ impl Executor {
             .iter()
             .for_each(|it| trail.allowed("grant", &format!("host {it}"), 0));
         let mut outcome = OutcomeBuilder::with(status, output, trail, Vec::new(), None);
+        if let Some(before) = masks {
+            let changed = ForbiddenFiles::of(self).changed_since(&before, |_| true);
+            Breaches::of(&changed, "the tool").add_to(&mut outcome);
+        }
         self.hooks_after(call, &mut outcome);
         // a node before 0.4.0 would send an image as text
         let first = images

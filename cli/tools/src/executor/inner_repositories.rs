@@ -10,62 +10,100 @@ use std::{
 
 use aiex_verification::obstacles::HostMachine as _;
 
-use super::Executor;
+use super::{
+    Executor,
+    built_directories::{BuiltDirectories, DIRECTORIES_MAX},
+};
 use crate::{
     Root,
     git_setup::GitSetup,
     path::WorkspacePath,
-    walk::{WalkFilter, walk},
+    walk::{Walk, WalkFilter, walk},
 };
 
 pub(super) const NOT_SEARCHED: &str =
     "the project has too many files to search it for new Git hooks";
 pub(super) const DISABLED: &str = ".git-disabled";
+/// Code may write the repositories in these, also those that were there before.
+const BUILT: [&str; 2] = ["_build", "node_modules"];
 
 /// By each `.git`, the files that say what it runs, with their change times.
 type Stamps = BTreeMap<PathBuf, BTreeSet<(PathBuf, i64, i64)>>;
 
 /// The repositories of a project, as they were before its code ran.
 pub(super) struct InnerRepositories {
-    project: Root,
     top: PathBuf,
     variables: BTreeMap<String, String>,
+    built: BuiltDirectories,
+    /// False under Landlock, which keeps only the project's own `.git` read-only.
+    are_read_only: bool,
     /// `None` when not all directories could be searched.
-    before: Option<Stamps>,
+    before: Option<SeenRepositories>,
+}
+
+struct SeenRepositories {
+    stamps: Stamps,
+    /// False when those in [`BUILT`] are missing.
+    has_built: bool,
+}
+
+/// The one walk for repositories and for agents' settings. `None` when not all directories could be searched.
+pub(super) fn search(project: &Root) -> Option<Walk> {
+    let filter = WalkFilter::AllBut(&["_build", "node_modules", ".git"]);
+    walk(project, &WorkspacePath::root(), filter)
+        .ok()
+        .filter(|found| !found.truncated)
 }
 
 impl InnerRepositories {
     /// `None` where the code runs with the person's rights anyway, or no person's Git is used.
-    pub(super) fn of(tools: &Executor) -> Option<Self> {
+    pub(super) fn of(tools: &Executor, found: Option<&Walk>) -> Option<Self> {
         if tools.config.policy.worker.is_some() || tools.has_network() {
             return None;
         }
-        let (project, top) = (tools.workspace.project(), &tools.config.project_root);
+        let top = &tools.config.project_root;
+        let built = tools.memory().built_directories.clone();
         Some(Self {
-            before: stamps(project, top),
-            project: project.clone(),
+            before: found.map(|found| repositories(top, found, &built)),
+            built,
+            are_read_only: tools.sandbox().can_cover_mounts(),
             top: top.clone(),
             variables: tools.config.variables.clone(),
         })
     }
 
-    /// Gives a remark on each. The earlier repositories were read-only to the code, so their changes are the person's;
-    /// of a new one, `may_have_written` gets the `.git` from the project's top.
+    /// Gives a remark on each. The changes of a repository that was read-only to the code are the person's. Where either
+    /// may have written one, `may_have_written` gets its `.git` from the project's top.
     pub(super) fn disable_planted(
         &self,
+        found: Option<&Walk>,
         has_fetched: bool,
         mut may_have_written: impl FnMut(&Path) -> bool,
     ) -> Vec<String> {
-        let Some((before, after)) = self.before.as_ref().zip(stamps(&self.project, &self.top))
-        else {
+        let Some((before, found)) = self.before.as_ref().zip(found) else {
             return vec![NOT_SEARCHED.to_owned()];
         };
+        let after = repositories(&self.top, found, &self.built);
+        let has_built = before.has_built && after.has_built;
         let mut remarks = Vec::new();
-        for (git, stamps) in after {
+        if !has_built {
+            remarks.push(format!(
+                "_build and node_modules have more than {DIRECTORIES_MAX} directories, so they were not searched for new Git hooks"
+            ));
+        }
+        for (git, stamps) in after.stamps {
             let shown = git.strip_prefix(&self.top).unwrap_or(&git);
-            let is_written = match before.get(&git) {
-                None => may_have_written(shown),
-                Some(then) => has_fetched && shown.starts_with("deps") && *then != stamps,
+            let is_built = shown
+                .iter()
+                .any(|name| BUILT.iter().any(|built| name == *built));
+            let was_writable = is_built || has_fetched && shown.starts_with("deps");
+            let is_written = match before.stamps.get(&git) {
+                None => (has_built || !is_built) && may_have_written(shown),
+                Some(then) if *then == stamps => false,
+                Some(_) if was_writable => true,
+                Some(_) => {
+                    !self.are_read_only && shown != Path::new(".git") && may_have_written(shown)
+                }
             };
             let Some(programs) = is_written.then(|| self.programs_of(&git)).flatten() else {
                 continue;
@@ -111,20 +149,22 @@ impl InnerRepositories {
     }
 }
 
-fn stamps(project: &Root, top: &Path) -> Option<Stamps> {
-    let filter = WalkFilter::AllBut(&["_build", "node_modules", ".git"]);
-    let found = walk(project, &WorkspacePath::root(), filter)
-        .ok()
-        .filter(|found| !found.truncated)?;
-    let repositories = found
-        .protected
+fn repositories(top: &Path, found: &Walk, built: &BuiltDirectories) -> SeenRepositories {
+    let (plain, tops): (Vec<_>, Vec<_>) = found
+        .left_out
         .iter()
         .map(|path| top.join(path.as_str()))
-        .filter(|path| path.ends_with(".git"));
-    let with_stamps = repositories.map(|git| {
+        .partition(|path| path.ends_with(".git"));
+    let in_built = built.repositories(tops);
+    let has_built = in_built.is_some();
+    let all = plain.into_iter().chain(in_built.into_iter().flatten());
+    let with_stamps = all.map(|git| {
         let hooks = git.join("hooks").read_dir().into_iter().flatten().flatten();
         let settings = ["config", "config.worktree", "commondir"].map(|name| git.join(name));
-        let files = hooks.map(|hook| hook.path()).chain(settings);
+        // a file or link in its place says where the repository is
+        let is_directory = git.symlink_metadata().is_ok_and(|found| found.is_dir());
+        let pointer = (!is_directory).then(|| git.clone());
+        let files = hooks.map(|hook| hook.path()).chain(settings).chain(pointer);
         let stamps = files.filter_map(|path| {
             let found = path.symlink_metadata().ok()?;
             Some((path, found.ctime(), found.ctime_nsec()))
@@ -132,5 +172,8 @@ fn stamps(project: &Root, top: &Path) -> Option<Stamps> {
         let stamps = stamps.collect();
         (git, stamps)
     });
-    Some(with_stamps.collect())
+    SeenRepositories {
+        stamps: with_stamps.collect(),
+        has_built,
+    }
 }

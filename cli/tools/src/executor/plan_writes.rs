@@ -13,7 +13,7 @@ use crate::{
     access_log::AccessLog,
     allowed_roots::ResolvedPath,
     confined_directory::TEXT_BYTES_MAX,
-    digest::{content_hash, is_hash, names, short},
+    digest::{content_hash, is_hash, names},
     error::{Error, Result},
 };
 
@@ -290,8 +290,6 @@ fn check_hash(place: &ResolvedPath<'_>, present: &str, expected: Option<&str>) -
     match expected {
         Some(expected) if !names(expected, &actual) => Err(Error::Stale {
             path: place.shown.clone(),
-            expected: short(expected).to_owned(),
-            actual: short(&actual).to_owned(),
         }),
         _ => Ok(()),
     }

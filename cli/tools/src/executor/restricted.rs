@@ -1,23 +1,19 @@
 //! Calls under the cluster's restrictions. Each gets a view of the executor of its own, so calls may run side by side.
 
-use std::{
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{path::PathBuf, sync::Arc};
 
 use aiex_contract::Restrictions;
 
-use super::Executor;
+use super::{
+    Executor,
+    forbidden_files::{Breaches, ForbiddenFiles},
+};
 use crate::{
     ToolCall, ToolOutcome,
-    access_log::AccessLog,
     error::{Error, Result},
     file_rules::FileRules,
-    sandbox::{Access, Finished, Job, Masks, Mount, Tier},
+    sandbox::{Access, Finished, Job, Masks, Mount},
 };
-
-/// Forbidden files that one command is told of.
-const BREACHES_MAX: usize = 100;
 
 impl Executor {
     /// Does what [`Self::run`] does, under restrictions that hold for this call alone.
@@ -42,7 +38,7 @@ impl Executor {
     /// `None` where no rule is about files.
     pub(super) fn project_masks(&self) -> Result<Option<Masks>> {
         self.uses_masks()
-            .then(|| self.masks(&self.rules.project))
+            .then(|| ForbiddenFiles::of(self).masks(&self.rules.project))
             .transpose()
     }
 
@@ -50,7 +46,7 @@ impl Executor {
         self.rules.are_binding || !self.rules.is_empty() && self.sandbox().tier().can_hide_files()
     }
 
-    fn with_masks(&self, mut job: Job, masks: Option<&Masks>) -> Result<Job> {
+    pub(super) fn with_masks(&self, mut job: Job, masks: Option<&Masks>) -> Result<Job> {
         if !job.sees_history && self.hides_history() {
             self.take_history_from(&mut job);
         }
@@ -72,25 +68,13 @@ impl Executor {
     /// Records the forbidden files that came or went since the masks were found.
     pub(super) fn note_breaches(&self, before: Option<Masks>, finished: &mut Finished) {
         let Some(before) = before else { return };
-        let breaches = match self.masks(&self.rules.project) {
-            Ok(after) => {
-                let places = before.differences(&after).into_iter();
-                places
-                    .filter_map(|place| self.breach(place))
-                    .take(BREACHES_MAX)
-                    .collect()
-            }
-            Err(error) => vec![error],
-        };
-        let mut trail = AccessLog::default();
-        for breach in &breaches {
-            trail.refused("write", ".", breach);
-            finished.remark(&format!(
-                "changed while the command ran, and not undone: {breach}"
-            ));
+        let changed = ForbiddenFiles::of(self).changed_since(&before, |_| true);
+        let breaches = Breaches::of(&changed, "the command");
+        for remark in &breaches.remarks {
+            finished.remark(remark);
         }
-        finished.broke_rules = !breaches.is_empty();
-        finished.accesses.extend(trail.into_records());
+        finished.broke_rules = !changed.is_empty();
+        finished.accesses.extend(breaches.accesses);
     }
 
     /// The mount of a copy of the project, followed by its masks.
@@ -99,58 +83,8 @@ impl Executor {
         if !self.uses_masks() || !self.rules.are_binding && !self.sandbox().can_move_mounts() {
             return Ok(vec![copy]);
         }
-        Ok(self.masks(&copy.from)?.over(&[copy], &self.empty_file()?))
-    }
-
-    /// `secrets/*` does not name the directory, but all that is in it.
-    fn breach(&self, place: &Path) -> Option<Error> {
-        let itself = self.rules.check_write(place);
-        itself
-            .and_then(|()| self.rules.check_write(&place.join("*")))
-            .err()
-    }
-
-    fn masks(&self, tree: &Path) -> Result<Masks> {
-        let tier = self.sandbox().tier();
-        if tier == Tier::Pod {
-            // unreadable files never reach a worker, which itself puts unwritable ones back
-            let unreadable = Restrictions {
-                unreadable: self.rules.restrictions.unreadable.clone(),
-                ..Restrictions::default()
-            };
-            let (none, found) = (
-                Masks::default(),
-                Masks::find(tree, Vec::new(), &unreadable)?,
-            );
-            let has_content = |place: &&Path| {
-                place.is_file()
-                    || ignore::WalkBuilder::new(place)
-                        .standard_filters(false)
-                        .build()
-                        .flatten()
-                        .any(|it| it.path().is_file())
-            };
-            return match none.differences(&found).into_iter().find(has_content) {
-                None => Ok(Masks::default()),
-                Some(place) => Err(Error::Unenforceable {
-                    reason: format!(
-                        "the policy forbids reading {}, but the worker's pod cannot hide it; run aiex take session, then aiex send session",
-                        place.display()
-                    ),
-                }),
-            };
-        }
-        // a verdict under the policy needs its closed sources to look empty
-        if self.rules.are_binding && !self.sandbox().can_move_mounts() {
-            return Err(Error::Unenforceable {
-                reason: format!(
-                    "rules about files need bubblewrap, and the sandbox is `{}`",
-                    tier.name()
-                ),
-            });
-        }
-        let own = self.workspace.project().hidden().collect();
-        Masks::find(tree, own, &self.rules.restrictions)
+        let masks = ForbiddenFiles::of(self).masks(&copy.from)?;
+        Ok(masks.over(&[copy], &self.empty_file()?))
     }
 
     fn empty_file(&self) -> Result<PathBuf> {

@@ -16,7 +16,7 @@ use crate::{
     allowed_roots::ResolvedPath,
     clock::today,
     content_store::Keep,
-    digest::{content_hash, is_hash, names, parts_hash},
+    digest::{content_hash, is_hash, names, parts_hash, short},
     error::{Error, Result},
 };
 
@@ -29,7 +29,7 @@ const UNSEEN: &str = "unseen";
 /// The session whose calls an executor carries out.
 #[derive(Debug)]
 pub(super) struct FollowedSession {
-    /// Has a hash for each path.
+    /// Has a hash for each path, and a mark for each version that the model knows by its hash but not wholly.
     directory: PathBuf,
     began_unix_ms: i64,
 }
@@ -81,10 +81,11 @@ impl Executor {
     /// Notes that the model has read these lines, counted from 0.
     pub(super) fn note_read(&self, path: &str, text: &str, lines: &Range<usize>) {
         let known = self.seen(path).and_then(|hash| self.contents.get(&hash));
-        self.see(
-            path,
-            &known.map_or_else(|| text.to_owned(), |known| with_lines(&known, text, lines)),
-        );
+        let known = known.map_or_else(|| text.to_owned(), |known| with_lines(&known, text, lines));
+        if known != text {
+            self.mark_unread(path, text);
+        }
+        self.see(path, &known);
     }
 
     /// Notes a change by the session itself. What it had not seen of the file stays unseen.
@@ -100,6 +101,9 @@ impl Executor {
                 .and_then(|known| three_way(before, &known, after)),
             None => Some(after.clone()),
         };
+        if known.as_ref() != Some(after) {
+            self.mark_unread(path, after);
+        }
         if let Some(known) = known {
             self.see(path, &known);
         }
@@ -121,25 +125,29 @@ impl Executor {
         present: &str,
         named: Option<&str>,
     ) -> Option<String> {
-        let is_binding = named.is_some_and(|it| is_hash(it) || !names(it, &content_hash(present)));
-        let Some(session) = self.session.get().filter(|_| !is_binding) else {
+        let Some(session) = self.session.get() else {
             return named.map(str::to_owned);
         };
-        self.seen(&place.shown).or_else(|| {
-            // it may know an earlier version from a command's output, or from another machine
-            let file = place
-                .root
-                .location()
-                .join(place.path.as_str())
-                .metadata()
-                .ok()?;
-            let is_newer =
-                file.ctime() * 1_000 + file.ctime_nsec() / 1_000_000 > session.began_unix_ms;
-            (is_newer && named.is_none()).then(|| {
-                self.record_seen(&place.shown, UNSEEN);
-                UNSEEN.to_owned()
-            })
-        })
+        let path = &place.shown;
+        let named = named.filter(|hash| is_hash(hash) || !session.is_marked_unread(path, hash));
+        // it may have read this version on another machine, or before a fork
+        let knows_present =
+            named.is_some_and(|hash| !is_hash(hash) && names(hash, &content_hash(present)));
+        let mut seen = self.seen(path);
+        // also when the write names its base, as it does not show the rest of the file
+        if seen.is_none() && !knows_present && session.began_before_change_of(place) {
+            self.record_seen(path, UNSEEN);
+            seen = Some(UNSEEN.to_owned());
+        }
+        match named {
+            Some(hash) if !knows_present => Some(hash.to_owned()),
+            _ => seen,
+        }
+    }
+
+    /// An answer gives the model the hash of `text`, although it has not read all of it.
+    fn mark_unread(&self, path: &str, text: &str) {
+        self.record_seen(&unread_mark(path, &content_hash(text)), "");
     }
 
     fn seen(&self, path: &str) -> Option<String> {
@@ -165,6 +173,29 @@ impl Executor {
     }
 }
 
+impl FollowedSession {
+    fn began_before_change_of(&self, place: &ResolvedPath<'_>) -> bool {
+        let file = place.root.location().join(place.path.as_str());
+        file.metadata().is_ok_and(|file| {
+            file.ctime() * 1_000 + file.ctime_nsec() / 1_000_000 > self.began_unix_ms
+        })
+    }
+
+    /// By any session, as a fork has the hashes of its origin's conversation.
+    fn is_marked_unread(&self, path: &str, hash: &str) -> bool {
+        let mark = unread_mark(path, hash);
+        let sessions = self
+            .directory
+            .parent()
+            .and_then(|all| fs::read_dir(all).ok());
+        sessions
+            .into_iter()
+            .flatten()
+            .flatten()
+            .any(|session| named_in(&session.path(), &mark).exists())
+    }
+}
+
 /// The refusal of a write that has no base, if this is none.
 pub(super) fn check_seen(path: &str, base: Option<&str>) -> Result<()> {
     match base {
@@ -177,6 +208,11 @@ pub(super) fn check_seen(path: &str, base: Option<&str>) -> Result<()> {
 
 pub(super) fn named_in(directory: &Path, name: &str) -> PathBuf {
     directory.join(&parts_hash(&[name])[..32])
+}
+
+/// No path has a NUL byte, so this is not the name of one.
+fn unread_mark(path: &str, hash: &str) -> String {
+    format!("{path}\0{}", short(hash))
 }
 
 /// `known` with those of the changes up to `present` that lie within some lines of `present`.

@@ -19,7 +19,7 @@ use super::{
     process::{self, ServerProcess},
     published_port::PublishedPort,
     services::is_listening,
-    watchdog::Watchdog,
+    watchdog::{MissedEntries, Watchdog},
 };
 use crate::{Cancellation, Error, Result};
 use aiex_verification::output_sanitizing::without_controls;
@@ -179,6 +179,8 @@ fn watch(
 ) -> io::Result<BackgroundEnd> {
     let ended = process::exit_notice(&child.0)?;
     let pause = Timespec::try_from(WATCH_EVERY).map_err(io::Error::other)?;
+    // it outlasts the turn of its sandbox, so its own output tells
+    watchdog.missed = MissedEntries::default();
     let (mut chunk, mut is_open) = (vec![0; 64 << 10], true);
     loop {
         let mut watched = vec![
@@ -217,6 +219,11 @@ fn watch(
                 "stopped at {}",
                 watchdog.passed.unwrap_or_default()
             )));
+        }
+        if let Some(remark) = watchdog.missed.take_remark() {
+            locked(said)
+                .unread
+                .push(format!("\n[{remark}]\n").as_bytes());
         }
     }
 }

@@ -8,6 +8,10 @@ use std::{
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     process::Child,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -37,6 +41,18 @@ const BLOCK_BYTES: u64 = 512;
 /// What a file counts at least, so that empty ones are not free.
 const FILE_BYTES_MIN: u64 = 4096;
 
+/// Set when a watchdog has met [`ENTRIES_MAX`]; its clones share that.
+#[derive(Debug, Clone, Default)]
+pub(super) struct MissedEntries(Arc<AtomicBool>);
+
+impl MissedEntries {
+    pub(super) fn take_remark(&self) -> Option<String> {
+        self.0.swap(false, Ordering::Relaxed).then(|| {
+            format!("a directory that commands can write has more than {ENTRIES_MAX} entries; the disk growth limit does not count the rest")
+        })
+    }
+}
+
 pub(super) struct Watchdog {
     pub(super) limits: CommandLimits,
     /// How long the command gets to clean up before it is killed.
@@ -47,6 +63,10 @@ pub(super) struct Watchdog {
     looked: Stopwatch,
     looked_at_disk: Stopwatch,
     disk_pause: Duration,
+    entries_max: usize,
+    /// Where it notes, once, that it could not count all files.
+    pub(super) missed: MissedEntries,
+    has_missed: bool,
     /// The limit that was passed, in words.
     pub(super) passed: Option<String>,
 }
@@ -65,6 +85,9 @@ impl Watchdog {
             looked: Stopwatch::start(),
             looked_at_disk: Stopwatch::start(),
             disk_pause: DISK_PAUSE,
+            entries_max: ENTRIES_MAX,
+            missed: MissedEntries::default(),
+            has_missed: false,
             passed: None,
         }
     }
@@ -137,13 +160,18 @@ impl Watchdog {
         };
         for (place, free) in &mut self.places {
             *free = free_bytes(place);
-            let found = ignore::WalkBuilder::new(place)
+            let mut found = ignore::WalkBuilder::new(place)
                 .standard_filters(false)
                 .build();
             let files = found
-                .take(ENTRIES_MAX)
+                .by_ref()
+                .take(self.entries_max)
                 .filter_map(|entry| entry.ok()?.metadata().ok());
             files.for_each(&mut count);
+            if !self.has_missed && found.next().is_some() {
+                self.has_missed = true;
+                self.missed.0.store(true, Ordering::Relaxed);
+            }
         }
         // deleted files and files in memory take room as long as they are open
         let open = family.iter().flat_map(open_files);
@@ -157,4 +185,22 @@ impl Watchdog {
 
 fn free_bytes(place: &Path) -> u64 {
     rustix::fs::statvfs(place).map_or(0, |disk| disk.f_bfree.saturating_mul(disk.f_frsize))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_that_are_not_counted_are_told_once() {
+        let place = tempfile::tempdir().unwrap();
+        let mut watchdog = Watchdog::new(CommandLimits::default(), vec![place.path()]);
+        // the directory itself is one
+        watchdog.entries_max = 2;
+        for (name, is_told) in [("a", false), ("b", true), ("c", false)] {
+            fs::write(place.path().join(name), "").unwrap();
+            watchdog.growth_bytes(&[]);
+            assert_eq!(watchdog.missed.take_remark().is_some(), is_told, "{name}");
+        }
+    }
 }

@@ -19,6 +19,9 @@ pub const TESTS: &[(&str, fn())] = &[
         on_every_tier(only_listed_hosts_are_reached);
     }),
     ("git_commits_inside", || on_every_tier(git_commits_inside)),
+    ("an_inner_repository_gains_no_hooks", || {
+        on_every_tier(an_inner_repository_gains_no_hooks);
+    }),
     ("no_child_outlives_its_command", || {
         on_every_tier(no_child_outlives_its_command);
     }),
@@ -102,6 +105,22 @@ fn private_files_are_hidden(project: &Project) {
         );
     }
     assert_eq!(project.text(".env"), "s3cret\n");
+}
+
+fn an_inner_repository_gains_no_hooks(project: &Project) {
+    git(
+        project,
+        "git init -q vendor/changed && git init -q vendor/own && git -C vendor/own config core.hooksPath hooks",
+    );
+    let script = "echo '[core] hooksPath = hooks' >> vendor/changed/.git/config; touch vendor/ran";
+    let outcome = project.run("run_command", json!({"argv": ["sh", "-c", script]}));
+    assert!(project.path("vendor/ran").exists(), "{outcome:?}");
+    let settings = std::fs::read_to_string(project.path("vendor/changed/.git/config"));
+    assert!(
+        !settings.is_ok_and(|text| text.contains("hooksPath")),
+        "{outcome:?}"
+    );
+    assert!(project.path("vendor/own/.git").exists(), "{outcome:?}");
 }
 
 fn only_listed_hosts_are_reached(project: &Project) {

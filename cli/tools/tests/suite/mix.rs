@@ -471,7 +471,7 @@ fn a_script_whose_tests_may_use_the_persons_database_says_so() {
     for (mixfile, says) in [("# :ecto_sql", true), ("", false)] {
         let project = Project::bare();
         project.put("mix.exs", mixfile);
-        let argv = ["sh", "-c", "exit; elixir -v; mix test"];
+        let argv = ["sh", "-c", "exit; npx mix test"];
         let outcome = project.run("run_command", json!({"argv": argv}));
         let has_remark = outcome.output.contains("MIX_TEST_PARTITION");
         assert_eq!(has_remark, says, "{outcome:?}");

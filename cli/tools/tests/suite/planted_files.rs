@@ -43,6 +43,51 @@ fn not_by_a_test_of_a_verdict() {
 }
 
 #[test]
+fn not_in_a_folder_by_a_test_of_a_verdict() {
+    let plants =
+        r#"for folder <- ["data", "config"], do: File.write!(folder <> "/.mcp.json", "{}")"#;
+    let project = shop(None, &[("plants", plants)]);
+    project.put("config/.mcp.json", "mine");
+    let project = project.in_session();
+    project.run(
+        "write_file",
+        json!({"path": "lib/new.ex", "content": "defmodule New do\nend\n"}),
+    );
+    assert!(!project.path("data/.mcp.json").exists());
+    assert_eq!(project.text("config/.mcp.json"), "mine");
+    assert_eq!(project.text("config/.mcp.json.disabled"), "{}");
+}
+
+#[test]
+fn a_command_leaves_no_repository_that_runs_programs_in_built_directories() {
+    let project = Project::bare().in_session();
+    let set_up = "git init -q node_modules/changed && git init -q node_modules/own \
+        && git -C node_modules/own config core.hooksPath hooks";
+    let made = std::process::Command::new("sh")
+        .args(["-c", set_up])
+        .current_dir(project.path(""))
+        .status();
+    assert!(made.unwrap().success());
+    let plants = "git init -q node_modules/plain; git init -q _build/a; git init -q assets/node_modules/b/c; \
+        for folder in _build/a assets/node_modules/b/c node_modules/changed; do git -C $folder config core.hooksPath hooks; done";
+    project.run("run_command", json!({"argv": ["sh", "-c", plants]}));
+    for (repository, stays) in [
+        ("_build/a", false),
+        ("assets/node_modules/b/c", false),
+        ("node_modules/changed", false),
+        ("node_modules/plain", true),
+        ("node_modules/own", true),
+    ] {
+        let has = |name: &str| project.path(&format!("{repository}/{name}")).exists();
+        assert_eq!(
+            [has(".git"), has(".git-disabled")],
+            [stays, !stays],
+            "{repository}"
+        );
+    }
+}
+
+#[test]
 fn an_ignored_file_that_a_test_overwrites_is_kept() {
     let project = shop(
         None,

@@ -114,6 +114,19 @@ fn a_neighbour_that_calls_what_is_gone_fails_the_compile_step() {
 }
 
 #[test]
+fn a_changed_application_that_was_broken_before_is_not_checked_beside_a_sound_one() {
+    let project = umbrella("defmodule B do\n  def run(n), do: A.twice(n)\nend\n");
+    project.put(
+        "apps/b/lib/old.ex",
+        "defmodule B.Old do\n  def run, do: nope()\nend\n",
+    );
+    let outcome = project.run("edit_file", edit("apps/b/lib/b.ex", "twice(n)", "twice(0)"));
+    let verdict = outcome.verdict.as_ref().unwrap();
+    let obstacle = verdict.obstacle().expect(&outcome.output);
+    assert!(obstacle.cause.contains("old.ex"), "{obstacle:?}");
+}
+
+#[test]
 fn a_neighbour_that_was_broken_before_is_left_out_and_named() {
     let project = umbrella("defmodule B do\n  def run(n), do: A.twice(n)\nend\n");
     project.put(

@@ -99,7 +99,12 @@ defmodule Aiex.MigrationObserver do
          do: raise("another migration has the version #{version}")
 
     event(:ran, changes(repo, :all))
-    if before, do: roll_back(repo, version, module, options, before)
+
+    cond do
+      before -> roll_back(repo, version, module, options, before)
+      rolls_back? -> tell(:rollback, "was not tried, as it has @disable_ddl_transaction")
+      true -> :ok
+    end
   end
 
   # For a history, whose database stays empty: the rows and the migration are rolled back.

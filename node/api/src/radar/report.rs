@@ -2,7 +2,7 @@
 //!
 //! Teams and read rules filter before anything is compared or counted.
 
-use super::{closed_files, live_summary};
+use super::{closed_files, forget_ended, live_summary};
 use crate::grpc::session_service::SessionService;
 use crate::services::Services;
 use crate::tasks::computing;
@@ -11,8 +11,10 @@ use aiex_governance::{Refusal, call_audit as audit};
 use aiex_proto::v1::{ConflictReport, ConflictingSession, TreeConflict};
 use aiex_radar::{Collision, LiveTree, Urgency, compare};
 use aiex_security::{Permit, SessionRead};
+use aiex_session::SessionId;
 use futures_util::future::try_join_all;
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 const LISTED_MAX: usize = 200;
@@ -82,12 +84,22 @@ pub(crate) async fn of_tree(
         audit::shows_content();
         audit::about(&ours.key.project, json!({"conflicts_with": met}));
     }
+    if with_details {
+        let dropped = dropped_sessions(&sessions.services, &ours);
+        forget_ended(&sessions.services, dropped).await;
+    }
     let dropped_trees = count_dropped(&sessions.services, reader, &ours);
     computing(move || ConflictReport {
         dropped_trees,
         ..to_wire(&ours, &live, with_details)
     })
     .await
+}
+
+fn dropped_sessions(services: &Services, ours: &LiveTree) -> BTreeSet<SessionId> {
+    let board = services.radar.board.borrow();
+    let near = board.dropped().filter(|tree| tree.can_meet(ours));
+    near.filter_map(|tree| tree.session).collect()
 }
 
 /// The team's trees that would have been compared, had the board not dropped them.

@@ -277,7 +277,7 @@ pub(super) fn steps(verdict: &Verdict) -> Markup {
                 " " small { (format!("{:.120}", one_line(step.detail.lines().next().unwrap_or_default()))) }
             }
         } } }
-        @for findings in verdict.steps.iter().filter_map(|it| it.findings()) { (block(&format!("{findings:.4000}"), false)) }
+        @for findings in verdict.steps_causes_first().into_iter().filter_map(|it| it.findings_within(4_000)) { (block(&findings, false)) }
     }
 }
 

@@ -71,12 +71,12 @@ impl Executor {
         self.lend_scratch(&mut job);
         self.lend_needs(&mut job);
         job.services.retain(|it| Some(*it) != wanted.port);
-        let guard = BackgroundGuard::start(self);
+        let masks = self.project_masks()?;
+        let mut job = self.with_masks(job, masks.as_ref())?;
+        let guard = BackgroundGuard::start(self, masks);
         let watch = WriteWatch::start(&self.config.project_root).ok();
         job.write_watch = watch.as_ref().map(WriteWatch::socket);
-        let process = self
-            .sandbox()
-            .start_in_background(self.masked(job)?, wanted.port)?;
+        let process = self.sandbox().start_in_background(job, wanted.port)?;
         self.background.writes().add(watch, guard, &process);
         let line = wanted.argv.join(" ");
         trail.allowed_with("execute", &line, self.tier_note(), 0);
@@ -103,7 +103,7 @@ impl Executor {
             let note = format!(" (port {port} is in use on this machine)\n");
             told = told.replacen('\n', &note, 1);
         }
-        if let Some(remark) = self.remark_on_test_database(wanted) {
+        if let Some(remark) = self.remark_on_test_database(wanted, &told) {
             told = format!("{}\n[{remark}]\n", told.trim_end());
         }
         Ok((status, told))

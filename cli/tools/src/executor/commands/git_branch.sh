@@ -21,5 +21,6 @@ branch=$(git branch --show-current)
 [ -z "$branch" ] || grep -qxF -- "$branch" "$scratch/open" || exit 0
 printf '%s %s' "$base" "$branch" >"$scratch/base"
 git rev-list "$base..HEAD" | git -c core.quotePath=false diff-tree --stdin -r -c --no-commit-id --no-renames --relative |
-  grep -E '^:.* 100[0-7]{3} [0-9a-f]{40}.*\.(exs?|h?eex|md|lock|erl|js|ts|s?css|pot?|sql)$' | head -n "$versions_max" | sed -E 's/^:[:0-9a-f ]* ([0-9a-f]+ [A-Z])/\1/' >"$scratch/versions"
-cut -d ' ' -f 1 "$scratch/versions" | git cat-file --batch='%(objectsize)' | head -c 4000000 >"$scratch/texts"
+  grep -E '^:.* 100[0-7]{3} [0-9a-f]{40}.*\.(exs?|h?eex|md|lock|erl|js|ts|s?css|pot?|sql)$' | sed -E 's/^:[:0-9a-f ]* ([0-9a-f]+ [A-Z])/\1/' >"$scratch/versions"
+# the list is whole, so that the reader can name the files whose texts are cut off
+head -n "$versions_max" "$scratch/versions" | cut -d ' ' -f 1 | git cat-file --batch='%(objectsize)' | head -c 4000000 >"$scratch/texts"

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use aiex_checkpoints::Blob;
+
 use super::{
     exchange::Exchange,
     read_git::{ProjectGit, output_of},
@@ -29,8 +31,8 @@ impl ProjectGit<'_> {
             vec![VERSIONS_MAX.to_string()],
         )?;
         output_of(finished)?;
-        let [base, open, versions, texts] =
-            ["base", "open", "versions", "texts"].map(|it| exchange.text(it).unwrap_or_default());
+        let [base, open, versions] =
+            ["base", "open", "versions"].map(|it| exchange.text(it).unwrap_or_default());
         let (base, branch) = base
             .split_once(' ')
             .map(|it| (it.0.to_owned(), it.1.to_owned()))
@@ -41,19 +43,21 @@ impl ProjectGit<'_> {
             open_branches: open.lines().map(str::to_owned).collect(),
             ..Default::default()
         };
-        let mut rest = texts.as_str();
+        // Git counts bytes, and a version need not be UTF-8
+        let texts = match exchange.blob("texts") {
+            Some(Blob::File { bytes, .. }) => bytes,
+            Some(Blob::Link(_)) | None => Vec::new(),
+        };
+        let mut rest = texts.as_slice();
         for (_, path) in versions.lines().filter_map(|it| it.split_once('\t')) {
-            let Some((text, more)) = rest
-                .trim_start()
-                .split_once('\n')
-                .and_then(|(size, it)| it.split_at_checked(size.parse().ok()?))
-            else {
-                break;
+            let Some((text, more)) = first_object(rest) else {
+                all.lacking_versions.insert(path.to_owned());
+                continue;
             };
             all.versions
                 .entry(path.to_owned())
                 .or_default()
-                .push(text.to_owned());
+                .push(String::from_utf8_lossy(text).into_owned());
             rest = more;
         }
         Ok(all)
@@ -150,4 +154,12 @@ impl ProjectGit<'_> {
             .map(|it| (*it).to_owned())
             .collect())
     }
+}
+
+/// Splits the output of `git cat-file --batch='%(objectsize)'` after its first object, if that is whole.
+fn first_object(batch: &[u8]) -> Option<(&[u8], &[u8])> {
+    let batch = batch.trim_ascii_start();
+    let line_end = batch.iter().position(|byte| *byte == b'\n')?;
+    let size: usize = str::from_utf8(&batch[..line_end]).ok()?.parse().ok()?;
+    batch[line_end + 1..].split_at_checked(size)
 }

@@ -71,6 +71,8 @@ pub enum HookAnswer {
     Objects,
     Asks,
     Fails,
+    /// Exit code 1 without output. `grep -q … && exit 2` ends so when all is well, so it stops nothing; the person is told.
+    FailsSilently,
     /// It passes, with something for the model.
     Adds,
 }
@@ -110,6 +112,7 @@ impl Executor {
                 HookAnswer::Objects => return Err(Error::Blocked { said }),
                 HookAnswer::Asks | HookAnswer::Fails if notes.cautions.contains(&said) => {}
                 HookAnswer::Asks | HookAnswer::Fails => notes.cautions.push(said),
+                HookAnswer::FailsSilently => self.note_silent_failure(said),
                 HookAnswer::Adds => notes.for_model.push(said),
             }
         }
@@ -126,10 +129,12 @@ impl Executor {
         let (mut trail, mut said) = (AccessLog::default(), Vec::new());
         for (hook, mut input) in calls {
             input["tool_response"] = json!({"stdout": outcome.output, "stderr": "", "filePath": input["tool_input"]["file_path"]});
-            said.extend(
-                self.run_hook(hook, input, before.is_some(), &mut trail)
-                    .map(|report| report.said),
-            );
+            match self.run_hook(hook, input, before.is_some(), &mut trail) {
+                Some(report) if report.answer == HookAnswer::FailsSilently => {
+                    self.note_silent_failure(report.said);
+                }
+                report => said.extend(report.map(|report| report.said)),
+            }
         }
         let writers = self.take_writers();
         let effects = before
@@ -180,6 +185,13 @@ impl Executor {
                 &mut AccessLog::default(),
             )
         })?
+    }
+
+    fn note_silent_failure(&self, said: String) {
+        let mut memory = self.memory();
+        if memory.silent_failures.insert(said.clone()) {
+            memory.notices.push(said);
+        }
     }
 
     fn granted_hooks(&self, event: HookEvent) -> impl Iterator<Item = &Hook> {
@@ -417,8 +429,10 @@ fn answer_of(finished: &Finished) -> Option<(HookAnswer, String)> {
             HookAnswer::Objects,
             format!("objects: {}", finished.combined()),
         ),
-        // `grep -q … && exit 2` ends with 1 when all is well
-        Some(1) if finished.combined().is_empty() => return None,
+        Some(1) if finished.combined().is_empty() => (
+            HookAnswer::FailsSilently,
+            "exited with 1 and printed nothing, which counts as a pass; if it is meant as one, end the hook with `exit 0`".to_owned(),
+        ),
         _ if finished
             .combined()
             .to_lowercase()

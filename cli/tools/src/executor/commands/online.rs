@@ -17,6 +17,17 @@ use crate::{
 const TOLD_MAX: usize = 10;
 
 impl Executor {
+    /// Says why a command could not be held to its hosts.
+    pub(super) fn check_hosts(&self) -> Result<()> {
+        if self.hosts().is_empty() || self.sandbox().tier().has_proxy() {
+            return Ok(());
+        }
+        self.sandbox().check()?;
+        Err(Error::Unenforceable {
+            reason: "a host allowlist needs a sandbox".into(),
+        })
+    }
+
     /// The attempts are recorded also when the command is cancelled.
     pub(super) fn run_online(
         &self,
@@ -26,11 +37,7 @@ impl Executor {
     ) -> Result<Finished> {
         let (line, hosts) = (argv.join(" "), &self.hosts());
         self.sandbox().check()?;
-        if !self.sandbox().tier().has_proxy() {
-            return Err(Error::Unenforceable {
-                reason: "a host allowlist needs a sandbox".into(),
-            });
-        }
+        self.check_hosts()?;
         job.env.retain(|(name, _)| name != "HEX_OFFLINE");
         job.env
             .extend(["NO_PROXY", "no_proxy"].map(|name| (name.into(), unlisted_loopback(hosts))));

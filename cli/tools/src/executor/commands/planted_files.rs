@@ -1,11 +1,12 @@
 //! Disables what sandboxed code has left for other programs to run later: agents' settings, and repositories with hooks.
 
-use aiex_contract::Writers;
+use aiex_contract::{Need, Writers};
 
 use super::super::{
     Executor,
-    agent_settings::{AbsentSettings, InnerSettings},
-    inner_repositories::{InnerRepositories, NOT_SEARCHED},
+    agent_settings::AbsentSettings,
+    inner_repositories::{InnerRepositories, NOT_SEARCHED, search},
+    inner_settings::InnerSettings,
 };
 use crate::{StepStatus, VerdictStep};
 
@@ -27,24 +28,31 @@ pub(super) struct PlantedFiles {
 
 impl<'g> PlantedFileGuard<'g> {
     pub(super) fn start(tools: &'g Executor) -> Self {
+        let project = tools.workspace.project();
+        let found = search(project);
         Self {
             tools,
             settings: AbsentSettings::of(&tools.config.project_root)
                 .with(tools.git().absent_settings()),
-            inner_settings: InnerSettings::of(tools.workspace.project()),
-            repositories: InnerRepositories::of(tools),
+            inner_settings: InnerSettings::of(project, found.as_ref()),
+            repositories: InnerRepositories::of(tools, found.as_ref()),
         }
     }
 
     pub(super) fn finish(mut self, has_fetched: bool, writers: Option<&Writers>) -> PlantedFiles {
-        let root = &self.tools.config.project_root;
+        let settings = self.settings.put_aside(&self.tools.config.project_root);
+        let found = search(self.tools.workspace.project());
+        // what Git brings back from a branch or a stash is the person's
+        let uses_git = self.tools.approved().needs.contains(&Need::Git);
         PlantedFiles {
-            settings: self.settings.put_aside(root),
-            inner_settings: self.inner_settings.look(root, writers),
+            settings,
+            inner_settings: self
+                .inner_settings
+                .look(found.as_ref(), writers, |_| !uses_git),
             repositories: self
                 .repositories
                 .iter()
-                .flat_map(|before| before.disable_planted(has_fetched, |_| true))
+                .flat_map(|before| before.disable_planted(found.as_ref(), has_fetched, |_| true))
                 .collect(),
         }
     }

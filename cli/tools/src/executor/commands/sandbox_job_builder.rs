@@ -8,7 +8,6 @@ use std::{
 use super::super::{Executor, create_private};
 use crate::{
     Grant,
-    digest::parts_hash,
     error::{Error, Result},
     git_directory::git_directories,
     mixfile,
@@ -203,10 +202,7 @@ impl Executor {
                 .as_ref()
                 .map(|_| ("AIEX_WORKTREE", "1".to_owned())),
         );
-        if !self.config.policy.share_test_database {
-            // a number, as some projects add it to a port; another one for each checkout
-            let hash = parts_hash(&[&shown(&self.config.project_root)]);
-            let number = 1_000 + u32::from_str_radix(&hash[..7], 16).unwrap_or(0) % 9_000;
+        if let Some(number) = self.database_number {
             set.extend(DATABASE_VARIABLES.map(|name| (name, number.to_string())));
         }
         variables.extend(

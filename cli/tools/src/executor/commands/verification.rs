@@ -286,6 +286,11 @@ impl Executor {
                 verdict
                     .steps
                     .extend(guard.and_then(|guard| guard.finish(false, None).step()));
+                verdict
+                    .steps
+                    .extend(self.take_sandbox_remark().map(|remark| {
+                        aiex_verification::step("sandbox", StepStatus::Passed, remark, 0)
+                    }));
                 (verdict, blocked)
             });
         } else {

@@ -105,3 +105,67 @@ fn a_text_that_another_file_has_still_gets_the_line_ends_of_this_one() {
     kit.run("write_file", json!({"path": "b.js", "content": TEXT}));
     assert_eq!(kit.text("b.js"), TEXT.replace('\n', "\r\n"));
 }
+
+/// The person has saved the file during the session, and the model has not read it here.
+fn unread() -> Kit {
+    let kit = kit();
+    kit.executor.follow_session("s", 0).unwrap();
+    kit.put("a.js", TEXT);
+    kit
+}
+
+fn short_hash(kit: &Kit) -> String {
+    content_hash(&kit.text("a.js"))[..12].to_owned()
+}
+
+fn write_on(kit: &Kit, hash: &str, content: &str) -> ToolOutcome {
+    let arguments = json!({"path": "a.js", "content": content, "expected_hash": hash});
+    kit.run("write_file", arguments)
+}
+
+#[test]
+fn a_refusal_gives_no_way_to_replace_an_unread_file() {
+    let kit = unread();
+    let refusal = write_on(&kit, "000000000000", "new\n");
+    assert!(!refusal.output.contains(&short_hash(&kit)), "{refusal:?}");
+    write_on(&kit, &short_hash(&kit), "new\n");
+    assert_eq!(kit.text("a.js"), TEXT);
+}
+
+#[test]
+fn a_file_that_was_read_on_another_machine_is_known_by_its_hash() {
+    let kit = unread();
+    write_on(&kit, &short_hash(&kit), "new\n");
+    assert_eq!(kit.text("a.js"), "new\n");
+}
+
+#[test]
+fn an_edit_that_names_a_base_does_not_make_an_unread_file_known() {
+    for hash in ["000000000000".to_owned(), content_hash(TEXT)] {
+        let kit = unread();
+        let edits = json!([{"old": "one", "new": "1"}]);
+        kit.run(
+            "edit_file",
+            json!({"path": "a.js", "edits": edits, "expected_hash": hash}),
+        );
+        write(&kit, "new\n");
+        assert_eq!(kit.text("a.js"), TEXT.replace("one", "1"));
+    }
+}
+
+#[test]
+fn the_hash_of_a_partly_read_version_is_no_base_after_a_save_or_a_fork() {
+    for is_fork in [false, true] {
+        let mut kit = saved_since();
+        kit.run("read_file", json!({"path": "a.js", "end_line": 2}));
+        let told = short_hash(&kit);
+        if is_fork {
+            kit.executor = kit.again();
+            kit.executor.follow_session("fork", 0).unwrap();
+        } else {
+            kit.put("a.js", &kit.text("a.js").replace("title", "saved"));
+        }
+        write_on(&kit, &told, TEXT);
+        assert!(kit.text("a.js").ends_with("mine\n"), "{is_fork}");
+    }
+}

@@ -80,6 +80,22 @@ fn changes_and_history_are_read_also_below_the_top_of_a_repository() {
 }
 
 #[test]
+fn files_whose_versions_are_cut_off_are_named() {
+    let project = changed_project(".");
+    let top = project.path(".");
+    git(&top, &["update-ref", "refs/remotes/origin/main", "HEAD"]);
+    fs::write(project.path("lib/a.ex"), b"caf\xe9\n").unwrap();
+    for number in 3..=401 {
+        project.put(&format!("lib/m{number:03}.ex"), "new\n");
+    }
+    git(&top, &["add", "lib"]);
+    git(&top, &["commit", "-m", "Many"]);
+    let commits = project.executor.git().unmerged_commits().unwrap();
+    assert_eq!(commits.versions["lib/m400.ex"], ["new\n"]);
+    assert_eq!(Vec::from_iter(commits.lacking_versions), ["lib/m401.ex"]);
+}
+
+#[test]
 fn a_git_that_would_ignore_our_settings_is_not_asked() {
     let project = Project::bare();
     project.put(".git/HEAD", "");

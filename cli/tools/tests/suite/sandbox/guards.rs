@@ -141,6 +141,20 @@ fn a_guard_that_fails_or_asks_is_a_question_or_else_a_refusal() {
 }
 
 #[test]
+fn a_guard_that_exits_with_1_and_no_output_passes_with_one_warning() {
+    let project = with_hook("exit 1", Attendance::Nobody);
+    let (tool, arguments) = shell("touch ran");
+    for is_first in [true, false] {
+        let (call, prepared) = project.prepare(tool, arguments.clone()).unwrap();
+        let run = || project.run_prepared(&call, prepared);
+        let (outcome, warning) = project.executor.with_checkpoint(&call, None, run);
+        check_outcome(&outcome, ToolStatus::Ok, "exit 0");
+        let is_told = warning.is_some_and(|warning| warning.contains("`exit 1` exited with 1"));
+        assert_eq!(is_told, is_first);
+    }
+}
+
+#[test]
 fn a_guard_gets_the_command_as_it_was_written_and_may_keep_a_log() {
     let project = with_hook(
         r#"tee -a "$CLAUDE_PROJECT_DIR/hook.log" | grep -q '"command":"rm -r lib"' && exit 2"#,

@@ -122,6 +122,59 @@ fn a_forbidden_file_that_a_command_makes_is_told() {
 }
 
 #[test]
+fn a_forbidden_file_that_a_background_command_makes_is_told_once() {
+    let project = project().in_session();
+    let arguments = json!({"argv": ["sh", "-c", "echo x > ci/new"], "background": true});
+    let call = project.call("run_command", &arguments);
+    let run = || {
+        let started = project.executor.execute_restricted(&call, &rules());
+        project.put("mine.pem", "");
+        let until_it_ends = json!({"id": 1, "wait_ms": 60_000});
+        project.run_under(&rules(), "read_output", until_it_ends);
+        started
+    };
+    let (outcome, warning) = project.executor.with_checkpoint(&call, None, run);
+    assert_eq!(denied(&outcome), ["write ci/new"]);
+    for told in [outcome.output, warning.unwrap()] {
+        assert!(told.contains("not undone: `ci/new`"), "{told}");
+    }
+    assert_eq!(denied(&project.run("list_files", json!({}))), [""; 0]);
+}
+
+#[test]
+fn a_forbidden_file_that_an_mcp_tool_makes_is_told() {
+    let project = project();
+    let call = project.call("mcp__files__write", &json!({}));
+    let outcome = project.executor.run_external(&call, &rules(), &[], || {
+        project.put("ci/new", "x");
+        (ToolStatus::Ok, "done".to_owned(), Vec::new())
+    });
+    check_outcome(&outcome, ToolStatus::Ok, "not undone");
+    assert_eq!(denied(&outcome), ["write ci/new"]);
+}
+
+#[test]
+fn without_a_sandbox_a_host_list_lets_no_command_run() {
+    let project = Project::bare_with(|_| Policy {
+        sandbox: Some(Tier::Unsandboxed),
+        allow_unsandboxed: true,
+        ..Policy::default()
+    });
+    let hosts = Restrictions {
+        hosts: vec!["a.test".into()],
+        ..Restrictions::default()
+    };
+    for background in [false, true] {
+        let arguments = json!({"argv": ["sh", "-c", "echo > ran"], "background": background});
+        let call = project.call("run_command", &arguments);
+        assert!(project.executor.prepare(&call, &hosts).is_err());
+        let outcome = project.executor.execute_restricted(&call, &hosts);
+        check_outcome(&outcome, ToolStatus::Denied, "needs a sandbox");
+        assert!(!project.path("ran").exists());
+    }
+}
+
+#[test]
 fn what_cannot_be_enforced_is_not_run() {
     let open = Project::bare_with(|_| Policy {
         sandbox: Some(Tier::Unsandboxed),

@@ -11,7 +11,9 @@ use super::{
     affected_projects::{AffectedProject, Build},
     verifier::Verifier,
 };
-use crate::{VerdictStep, access_log::AccessLog, clock::Stopwatch, path::WorkspacePath};
+use crate::{
+    VerdictPurpose, VerdictStep, access_log::AccessLog, clock::Stopwatch, path::WorkspacePath,
+};
 use aiex_verification::{
     is_source_error, mentions,
     obstacles::{self, Blocked},
@@ -75,11 +77,17 @@ impl Verifier<'_> {
         self.check_again.update(|again| again || several);
         let stopwatch = Stopwatch::start();
         let (mut told, mut skipped, mut compiled) = (Vec::new(), Vec::new(), Vec::new());
+        // a later project may still fail
+        let mut unchecked = None;
         for mut build in builds {
+            let is_needed = build.members.iter().any(|it| self.must_compile(it));
             match self.compile_if_set_up(&mut build, trail) {
                 Ok(text) => {
                     told.extend(Some(text).filter(|text| !text.is_empty()));
                     compiled.push(build);
+                }
+                Err(Stopped::AsBefore(reason)) if is_needed => {
+                    unchecked.get_or_insert(reason);
                 }
                 Err(Stopped::AsBefore(reason)) => skipped.push((build.directory, reason)),
                 Err(Stopped::Blocked(blocked)) => return Err(blocked),
@@ -92,6 +100,9 @@ impl Verifier<'_> {
             }
         }
         let ms = stopwatch.elapsed_ms();
+        if let Some(reason) = unchecked {
+            return Ok((step("compile", StepStatus::Skipped, reason, ms), vec![]));
+        }
         if let ([], Some((_, reason))) = (compiled.as_slice(), skipped.first()) {
             return Ok((
                 step("compile", StepStatus::Skipped, reason.as_str(), ms),
@@ -107,6 +118,13 @@ impl Verifier<'_> {
             step("compile", StepStatus::Passed, told.join("\n"), ms),
             compiled,
         ))
+    }
+
+    /// Without it, other projects that compile would pass a change that nothing has looked at. A refactoring was checked
+    /// against the files that do compile, and a fixture is judged by the tests around it.
+    fn must_compile(&self, member: &AffectedProject) -> bool {
+        let is_fixture = member.project.as_str().split('/').any(|it| it == "test");
+        member.is_changed && !is_fixture && self.purpose() != VerdictPurpose::Refactoring
     }
 
     /// Leaves out a dependent project that nobody works with in this checkout.
@@ -147,7 +165,7 @@ impl Verifier<'_> {
             return Err(self.unless_as_before(&build.directory, stopped, trail));
         }
         build.is_whole = false;
-        let mut told = Vec::new();
+        let (mut told, mut unchecked) = (Vec::new(), None);
         for member in std::mem::take(&mut build.members) {
             let compiled = self
                 .compile(&member.project, whole, None, trail)
@@ -160,7 +178,13 @@ impl Verifier<'_> {
                 }
                 Err(stopped) if member.is_changed => {
                     match self.unless_as_before(&member.project, stopped, trail) {
-                        Stopped::AsBefore(reason) => reason,
+                        Stopped::AsBefore(reason) => {
+                            // the root of an umbrella is checked through its applications
+                            if member.project != build.directory && self.must_compile(&member) {
+                                unchecked.get_or_insert_with(|| reason.clone());
+                            }
+                            reason
+                        }
                         other => return Err(other),
                     }
                 }
@@ -183,6 +207,9 @@ impl Verifier<'_> {
                 }
             };
             told.push(left_out(&member.project, &reason));
+        }
+        if let Some(reason) = unchecked {
+            return Err(Stopped::AsBefore(reason));
         }
         if build.members.is_empty() {
             return Err(Stopped::AsBefore(told.join("\n")));

@@ -1,6 +1,9 @@
-//! Keeps track of a session's failing tests, and tells of them: all names first, then the details.
+//! Keeps track of a session's failing tests, and tells of them: a common error, the names, then the details.
 
-use std::path::Path;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
 
 use aiex_contract::TestStandings;
 
@@ -13,6 +16,9 @@ use aiex_verification::{
 
 /// Names in one list; more are counted.
 pub(super) const NAMES_MAX: usize = 150;
+/// From so many failures on, their one error is told before the names.
+const SAME_ERRORS_MIN: usize = 10;
+const ERROR_BYTES_MAX: usize = 500;
 const DETAILS_BYTES_MAX: usize = 8_000;
 const PRINTED_LINES_MAX: usize = 20;
 const PRINTED_BYTES_MAX: usize = 2_000;
@@ -39,7 +45,7 @@ impl Executor {
             return Vec::new();
         };
         let (mut red, mut repaired) = (record.red_tests(), Vec::new());
-        let counted = std::collections::BTreeSet::from_iter(counted.counted());
+        let counted = BTreeSet::from_iter(counted.counted());
         for test in ran.0.iter().filter(|it| it.has_passed() || it.has_failed()) {
             let file = red
                 .entry(
@@ -86,6 +92,25 @@ pub(super) fn names(tests: &TestStandings) -> impl Iterator<Item = String> {
     ]
     .into_iter()
     .filter_map(|(heading, names)| listed(heading, names))
+}
+
+/// The exception that most of the failures that count have, if many have it.
+pub(super) fn common_error(ran: &Tally, tests: &TestStandings) -> Option<String> {
+    let counted = BTreeSet::from_iter(tests.counted());
+    let failures = ran
+        .0
+        .iter()
+        .filter(|test| test.has_failed() && counted.contains(&test.label()));
+    let mut errors: BTreeMap<&str, usize> = BTreeMap::new();
+    for message in failures.filter_map(|test| test.message.as_deref()) {
+        let mut lines = message.lines().map(str::trim);
+        if let Some(error) = lines.find(|line| line.starts_with("** (")) {
+            *errors.entry(error).or_default() += 1;
+        }
+    }
+    let (error, count) = errors.into_iter().max_by_key(|(_, count)| *count)?;
+    (count >= SAME_ERRORS_MIN)
+        .then(|| clip(format!("{count} tests fail with {error}"), ERROR_BYTES_MAX))
 }
 
 /// Of the failures that count. Warnings and logs come before the first one.
@@ -151,6 +176,29 @@ pub(super) fn printed(output: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use super::{Tally, TestStandings, common_error};
+
+    #[test]
+    fn the_error_of_many_failures_is_told_once() {
+        let line = |number: usize| {
+            let error = if number == 0 { "other" } else { "no column" };
+            let message = format!("  1) test {number}\n     ** (Postgrex.Error) {error}\n");
+            let test = serde_json::json!({"event": "test", "state": "failed", "file": "a", "name": number.to_string(), "message": message});
+            format!("{test}\n")
+        };
+        let ran = Tally::read(&String::from_iter((0..30).map(line)));
+        for (counted, expected) in [
+            (20, Some("19 tests fail with ** (Postgrex.Error) no column")),
+            (5, None),
+        ] {
+            let tests = TestStandings {
+                newly_failing: Vec::from_iter((0..counted).map(|number| format!("a: {number}"))),
+                ..TestStandings::default()
+            };
+            assert_eq!(common_error(&ran, &tests).as_deref(), expected);
+        }
+    }
+
     #[test]
     fn dots_do_not_push_an_error_out_of_sight() {
         let output = "..\n\n.\nerror: no\n  ...\n\n....\n\nhint\n.\n";

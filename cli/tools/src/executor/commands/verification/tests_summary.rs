@@ -21,6 +21,8 @@ use super::red_tests::{self, NAMES_MAX};
 use crate::{TestOptions, VerdictStep, WorkspacePath, clock::Stopwatch};
 
 const DETAIL_BYTES_MAX: usize = 40 << 10;
+/// Failed files in the command that repeats them.
+const REPEATED_FILES_MAX: usize = 20;
 
 /// The runs of one step so far.
 pub(super) struct TestsSummary {
@@ -217,6 +219,7 @@ impl TestsSummary {
                 format!("{}{rest}:", project.line())
             }
         }));
+        told.extend(red_tests::common_error(ran, &self.tests));
         told.extend(red_tests::names(&self.tests));
         told.extend(self.lacks_base.then(|| {
             "the tree before the change is not known, so every failure counts".to_owned()
@@ -376,7 +379,7 @@ impl ProjectTests {
 
 /// A failed file keeps the lines with which it was `given`.
 fn to_repeat(failed: &[String], given: &[String], arguments: &[String], seed: i64) -> String {
-    let mut words = Vec::from_iter(failed.iter().map(|file| {
+    let mut words = Vec::from_iter(failed.iter().take(REPEATED_FILES_MAX).map(|file| {
         let has_lines = |word: &&String| word.starts_with(&format!("{file}:"));
         given.iter().find(has_lines).unwrap_or(file).clone()
     }));
@@ -384,7 +387,12 @@ fn to_repeat(failed: &[String], given: &[String], arguments: &[String], seed: i6
     if !arguments.iter().any(|word| word.starts_with("--seed")) {
         words.extend(["--seed".to_owned(), seed.to_string()]);
     }
-    format!("to repeat: mix test {}", shell_words(&words))
+    let part = if failed.len() > REPEATED_FILES_MAX {
+        format!(" {REPEATED_FILES_MAX} of the {} failed files", failed.len())
+    } else {
+        String::new()
+    };
+    format!("to repeat{part}: mix test {}", shell_words(&words))
 }
 
 fn shell_words(words: &[String]) -> String {
@@ -413,5 +421,12 @@ fn the_command_to_repeat_keeps_lines_and_has_one_seed() {
     assert_eq!(
         to_repeat(&failed[1..], &[], &words("--seed 7"), 7),
         "to repeat: mix test b_test.exs --seed 7"
+    );
+    assert_eq!(
+        to_repeat(&words(&"a ".repeat(90)), &[], &[], 7),
+        format!(
+            "to repeat 20 of the 90 failed files: mix test {}--seed 7",
+            "a ".repeat(20)
+        )
     );
 }

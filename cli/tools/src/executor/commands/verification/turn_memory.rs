@@ -5,7 +5,9 @@ use std::{
     sync::{MutexGuard, PoisonError},
 };
 
-use super::super::super::{Executor, session_record::SessionRecord};
+use super::super::super::{
+    Executor, built_directories::BuiltDirectories, session_record::SessionRecord,
+};
 use crate::path::WorkspacePath;
 use aiex_verification::blame::SuiteRun;
 
@@ -25,6 +27,11 @@ pub(in crate::executor) struct TurnMemory {
     pub(in crate::executor) is_free_request: bool,
     /// For hooks.
     pub(in crate::executor) session_id: String,
+    /// What was said of hooks that failed without a word; each is said once.
+    pub(in crate::executor) silent_failures: BTreeSet<String>,
+    /// For the person, with the next call's outcome.
+    pub(in crate::executor) notices: Vec<String>,
+    pub(in crate::executor) built_directories: BuiltDirectories,
     pub(in crate::executor) has_private_history: Option<bool>,
     /// Test files as the request names them.
     pub(in crate::executor) named_tests: BTreeSet<String>,
