@@ -46,7 +46,7 @@ pub(crate) async fn confirmed(
             &json!({"type": "question", "call_id": name, "name": name, "preview": preview}),
         )?,
     }
-    let words = person.words().await;
+    let words = person.words_about(name).await;
     Ok(words.map(|words| matches!(&*words, "y" | "yes" | "all")))
 }
 

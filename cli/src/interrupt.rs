@@ -3,6 +3,8 @@
 
 use crate::error::Error;
 use std::future::Future;
+use std::process::{Command, Stdio};
+use std::sync::LazyLock;
 use std::task::Poll;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
@@ -57,10 +59,31 @@ impl Signals {
 
 /// Says whether this program was started to ignore the end of its terminal.
 fn ignores_hangup() -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let ignored = ignored.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
-    ignored.is_some_and(|mask| mask & 1 == 1)
+    // macOS has no /proc
+    static IGNORES: LazyLock<bool> = LazyLock::new(|| {
+        ignores_hangup_in_proc().unwrap_or_else(|| survives_hangup(&mut Command::new("/bin/sh")))
+    });
+    *IGNORES
+}
+
+fn ignores_hangup_in_proc() -> Option<bool> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let mask = status
+        .lines()
+        .find_map(|line| line.strip_prefix("SigIgn:"))?;
+    let mask = u64::from_str_radix(mask.trim(), 16).ok()?;
+    Some(mask & 1 == 1)
+}
+
+/// Has `shell` send SIGHUP to itself. A child inherits ignored signals, so this reads ours without `unsafe`.
+fn survives_hangup(shell: &mut Command) -> bool {
+    shell
+        .args(["-c", "kill -s HUP $$"])
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .status()
+        .is_ok_and(|status| status.success())
 }
 
 impl Interrupt {
@@ -102,5 +125,18 @@ impl Interrupt {
             result = work => result,
             () = interrupt.wanted() => Err(Error::Interrupted),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nohup_is_detected_without_proc() {
+        assert!(survives_hangup(Command::new("nohup").arg("/bin/sh")));
+        // the tests themselves may run under `nohup`
+        let survives = survives_hangup(&mut Command::new("/bin/sh"));
+        assert_eq!(survives, ignores_hangup());
     }
 }

@@ -150,13 +150,14 @@ impl Output {
             self.document(value)?;
         }
         if self.text {
-            self.result(&human(self.theme))?;
+            self.result(&printable_but_styles(&human(self.theme)))?;
         }
         Ok(())
     }
 
     /// Tells the person something on stderr; silent with `--quiet`.
     pub(crate) fn note(&self, text: &str) {
+        let text = &printable_but_styles(text);
         if let Some(reply) = &self.reply {
             reply.tell("note", text);
         } else if !self.quiet {
@@ -166,6 +167,7 @@ impl Output {
 
     /// Warns on stderr, also with `--quiet`.
     pub(crate) fn warn(&self, text: &str) {
+        let text = &*printable(text);
         if let Some(reply) = &self.reply {
             return reply.tell("warning", text);
         }
@@ -219,7 +221,7 @@ impl Output {
         if self.spins && self.held.borrow().is_none() && !self.is_in_line.get() {
             let mut spinner = self.spinner.borrow_mut();
             spinner
-                .get_or_insert_with(new_spinner)
+                .get_or_insert_with(|| new_spinner(self.side_theme))
                 .set_message(printable(text).into_owned());
         }
     }
@@ -318,8 +320,28 @@ pub(crate) fn plain_err(text: &str) {
     write_err(text);
 }
 
-fn new_spinner() -> ProgressBar {
-    let style = ProgressStyle::with_template("{spinner:.cyan} {wide_msg} {elapsed:.dim}")
+/// As [`printable`], for text that a [`Theme`] has styled.
+fn printable_but_styles(text: &str) -> String {
+    let mut kept = String::with_capacity(text.len());
+    for (at, part) in text.split('\u{1b}').enumerate() {
+        if at > 0 && Theme::is_style(part) {
+            kept.push('\u{1b}');
+        }
+        kept.push_str(&printable(part));
+    }
+    kept
+}
+
+const fn spinner_template(theme: Theme) -> &'static str {
+    if theme.enabled {
+        "{spinner:.cyan} {wide_msg} {elapsed:.dim}"
+    } else {
+        "{spinner} {wide_msg} {elapsed}"
+    }
+}
+
+fn new_spinner(theme: Theme) -> ProgressBar {
+    let style = ProgressStyle::with_template(spinner_template(theme))
         .unwrap_or_else(|_| ProgressStyle::default_spinner());
     let spinner = ProgressBar::new_spinner();
     spinner.set_style(style);
@@ -355,5 +377,41 @@ mod tests {
             "a]0;ownedb2J\nc\td"
         );
         assert!(matches!(printable("plain\ttext\n"), Cow::Borrowed(_)));
+    }
+
+    #[test]
+    fn a_file_name_cannot_drive_the_terminal_through_any_message() {
+        const NAME: &str = "lib/\u{1b}]0;a\u{7}\u{1b}[2J.ex";
+        let write: served_reply::WriteLine = std::sync::Arc::new(|line: &str| {
+            assert!(line.contains("lib/]0;a[2J.ex"), "{line}");
+            Ok(())
+        });
+        let output = Output::served(Responder::new(1.into(), write), true, false);
+        output.warn(NAME);
+        output.note(NAME);
+        output
+            .either(&(), |_| NAME.to_owned())
+            .expect("the result is kept");
+        output.end(&Ok(Exit::Done)).expect("the result is sent");
+    }
+
+    #[test]
+    fn the_styles_of_a_theme_are_kept() {
+        let theme = Theme { enabled: true };
+        let styles = [
+            Theme::strong,
+            Theme::faint,
+            Theme::bad,
+            Theme::good,
+            Theme::warning,
+            Theme::place,
+        ];
+        let text = styles.map(|style| style(theme, "a")).concat();
+        assert_eq!(printable_but_styles(&text), text);
+    }
+
+    #[test]
+    fn the_spinner_has_no_style_without_colours() {
+        assert!(!spinner_template(Theme::default()).contains(":."));
     }
 }

@@ -39,6 +39,18 @@ impl Person {
         Some(answer.ok()??.words.trim().to_lowercase())
     }
 
+    /// The same for one question. A client's late answer to another one is dropped.
+    pub(crate) async fn words_about(self, call_id: &str) -> Option<String> {
+        let call_id = call_id.to_owned();
+        let answer = tokio::task::spawn_blocking(move || self.answer_to(&call_id)).await;
+        Some(answer.ok()??.words.trim().to_lowercase())
+    }
+
+    fn answer_to(&self, call_id: &str) -> Option<ApprovalChoice> {
+        std::iter::from_fn(|| self.answer())
+            .find(|answer| matches!(self, Self::Terminal) || answer.call_id == call_id)
+    }
+
     /// Waits for the next answer; `None` when none will come. One from the terminal names no call. Blocks.
     pub(crate) fn answer(&self) -> Option<ApprovalChoice> {
         match self {
@@ -53,5 +65,25 @@ impl Person {
             }
             Self::Client(answers) => answers.lock().ok()?.recv().ok(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_late_yes_to_another_question_confirms_nothing() {
+        let (client, answers) = std::sync::mpsc::channel();
+        for (call_id, words) in [("earlier", "yes"), ("grant", "no")] {
+            let answer = ApprovalChoice {
+                call_id: call_id.to_owned(),
+                words: words.to_owned(),
+                plan: None,
+            };
+            client.send(answer).unwrap();
+        }
+        let person = Person::Client(Arc::new(Mutex::new(answers)));
+        assert_eq!(person.answer_to("grant").unwrap().words, "no");
     }
 }

@@ -34,6 +34,13 @@ impl Theme {
         self.paint("36", text)
     }
 
+    /// Says whether the text after an escape character begins or ends one of these styles.
+    pub(crate) fn is_style(after_escape: &str) -> bool {
+        ["[0m", "[1m", "[2m", "[31m", "[32m", "[33m", "[36m"]
+            .iter()
+            .any(|style| after_escape.starts_with(style))
+    }
+
     fn paint(self, code: &str, text: &str) -> String {
         if self.enabled && !text.is_empty() {
             format!("\u{1b}[{code}m{text}\u{1b}[0m")

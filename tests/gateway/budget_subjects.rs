@@ -43,6 +43,12 @@ fn a_person_is_bound_by_all_that_names_them() -> Result<()> {
         "its usage is forgotten",
     )?;
 
+    let token_id = token.split('_').nth(1).context("no id")?;
+    world.aiex_says(
+        &format!("create budget requests 1000 --per day --token {token_id}"),
+        "limits only gateway calls",
+    )?;
+
     world.aiex_says(
         "create team web --member ida@shop.example,joe",
         "joe joined web",

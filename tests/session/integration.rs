@@ -178,6 +178,21 @@ fn work_in_a_worktree_counts_there_and_after_its_merge() -> Result<()> {
 }
 
 #[test]
+fn nothing_runs_under_a_deny_list_that_cannot_be_read() -> Result<()> {
+    let guest = Guest::set_up()?;
+    guest.start()?;
+    guest
+        .world
+        .write(".claude/settings.json", r#"{"permissions": {"deny": ["#)?;
+    guest.edit(PRICE, "a + b", "b + a")?;
+    check_has(&guest.stop_without_vm()?, &[NOT_CHECKED, "the deny list"])?;
+    check_has(
+        &guest.mcp("tools/call", &json!({"name": "list_findings"}))?,
+        &["the deny list", r#""isError":true"#],
+    )
+}
+
+#[test]
 fn it_is_personal_checked_and_removed() -> Result<()> {
     let guest = Guest::set_up()?;
     let says = |line: &str| anyhow::Ok(guest.user.run(line.split(' '))?.transcript());

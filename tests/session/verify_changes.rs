@@ -2,7 +2,8 @@
 
 use crate::session::harness::{World, check_has};
 use aiex_scripted_provider::{Script, Step};
-use anyhow::Result;
+use anyhow::{Context as _, Result, ensure};
+use std::io::{BufRead as _, BufReader};
 
 const TEST: &str = "defmodule Shop.OrderTest do\n  use ExUnit.Case\n  test \"sums\", do: assert(Shop.Order.total([1, 2]) == 3)\nend\n";
 const MACROS: &str = "defmodule Job do\n  @callback perform(any) :: any\n  defmacro __using__(_), do: quote(do: def(new(it), do: it))\n  def run(worker), do: worker.perform(Mailer.new(1))\nend\n\ndefmodule Mailer do\n  use Job\n  @behaviour Job\n  def perform(it), do: it\nend\n";
@@ -81,6 +82,24 @@ fn a_run_that_stops_at_a_failure_counts_no_files() -> Result<()> {
     world.write("test/red_test.exs", red)?;
     let ran = world.run(&["verify", "changes", "--", "--max-failures", "1"])?;
     check_has(ran.expect(6)?, &["1 failure; the run was stopped:"])
+}
+
+#[test]
+fn ctrl_c_ends_a_watch_without_an_error() -> Result<()> {
+    let world = World::shop()?.with_git()?;
+    world.write("test/order_test.exs", TEST)?;
+    let mut child = world.cli()?.spawn(["verify", "changes", "--watch"])?;
+    let mut lines = BufReader::new(child.stdout.take().context("stdout")?).lines();
+    let has_verdict = lines
+        .by_ref()
+        .map_while(std::io::Result::ok)
+        .any(|line| line.contains("parse ✓"));
+    aiex_tests::interrupt(child.id())?;
+    let ended = child.wait_with_output()?;
+    let said = String::from_utf8_lossy(&ended.stderr);
+    ensure!(has_verdict && !said.contains("error["), "{said}");
+    ensure!(ended.status.code() == Some(130), "{}", ended.status);
+    Ok(())
 }
 
 /// If the product looked elsewhere, every test that verifies would only get slower.

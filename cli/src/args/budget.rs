@@ -49,7 +49,7 @@ pub(crate) struct BudgetSubject {
     /// Only calls of this user
     #[arg(long, value_name = "NAME")]
     pub(crate) user: Option<String>,
-    /// Only calls with this token, by its id
+    /// Only gateway calls with this token, by its id
     #[arg(long, value_name = "ID", conflicts_with_all = ["user", "model"])]
     pub(crate) token: Option<String>,
     /// Only calls to this model, by requested name or as provider/model

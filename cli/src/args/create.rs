@@ -231,8 +231,8 @@ Examples:
   aiex create note \"reviewed up to here\" --session 0199c1d2-… --expected-seq 12")]
 pub(crate) struct CreateNote {
     /// The note, up to 8 KiB including piped input; '-' reads all of stdin
-    #[arg(value_name = "TEXT")]
-    pub(crate) text: String,
+    #[arg(required = true, num_args = 1.., value_name = "TEXT")]
+    pub(crate) text: Vec<String>,
     /// Add it only if the session's last event has this sequence number
     #[arg(long, value_name = "SEQ")]
     pub(crate) expected_seq: Option<u64>,

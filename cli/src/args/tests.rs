@@ -23,6 +23,7 @@ const LINES: &[&str] = &[
     "aiex review changes --turn 2 --no-tests",
     "aiex show cost",
     "aiex create config --yes",
+    "aiex create note deployed -",
     "aiex create project --name my_app --template web",
     "aiex analyze code --path ./lib --depth 3",
     "aiex create memory --personal answer in German",

@@ -1,6 +1,8 @@
 //! What begins with `/`: the few commands of the chat itself, and every verb of the command line.
 
-use crate::args::{self, Cli, Command, CreateWhat, ExportWhat, ImportWhat};
+use crate::args::{
+    self, Cli, Command, CreateWhat, ExplainWhat, ExportWhat, ImportWhat, ReviewWhat,
+};
 use crate::custom_commands::{CustomCommands, words};
 use crate::error::Error;
 use aiex_contract::EFFORTS;
@@ -288,6 +290,17 @@ pub(crate) fn runs_a_turn(command: &Command) -> bool {
         | Command::Undo(_) => true,
         Command::Create(what) => matches!(what, CreateWhat::Module(_) | CreateWhat::Tests(_)),
         _ => false,
+    }
+}
+
+/// The `--model` of a command that may send code to one.
+pub(crate) fn model_of(command: &mut Command) -> Option<&mut Option<String>> {
+    match command {
+        Command::Explain(ExplainWhat::Code(args)) => Some(&mut args.turn.model),
+        Command::Create(CreateWhat::Module(args)) => Some(&mut args.turn.model),
+        Command::Create(CreateWhat::Tests(args)) => Some(&mut args.turn.model),
+        Command::Review(ReviewWhat::Changes(args)) => Some(&mut args.asked.model),
+        _ => None,
     }
 }
 

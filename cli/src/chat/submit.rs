@@ -165,6 +165,9 @@ impl Chat {
                 "ask a question, or open a session: /resume",
             ));
         }
+        if let Some(model @ None) = slash_commands::model_of(&mut cli.command) {
+            *model = self.model();
+        }
         if let Command::Show(ShowWhat::Context(context)) = &mut cli.command {
             context.is_of_new_chat = self.session.is_none();
         }

@@ -98,6 +98,14 @@ fn a_change_is_shown_side_by_side_and_taken_hunk_by_hunk() {
 }
 
 #[test]
+fn a_command_uses_the_model_of_the_chat() {
+    let mut chat = Chat::new(ChatSettings::default(), Some("local".into()));
+    chat.send("/explain code Shop.Cart", KeyCode::Enter);
+    let wishes = chat.wishes();
+    assert!(wishes.contains(r#"model: Some("local")"#), "{wishes}");
+}
+
+#[test]
 fn a_running_edit_shows_each_of_its_files() {
     let mut chat = running();
     let diff = format!("@@ -0,0 +1,30 @@\n{}", "+line\n".repeat(30));

@@ -20,6 +20,9 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, 
     } else if args.subject.user.is_some() && args.subject.model.is_some() {
         output.warn("this budget is not enforced until the nodes are upgraded");
     }
+    if args.subject.token.is_some() {
+        output.warn("a token's budget limits only gateway calls; to limit sessions, use --user");
+    }
     let mut document = json_replies::derived(&budget);
     if args.measure == "money" {
         document["without_price"] = set.without_price.clone().into();

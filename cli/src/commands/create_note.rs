@@ -10,7 +10,7 @@ use serde_json::json;
 use uuid::Uuid;
 
 pub(super) fn run(invocation: &Invocation, args: CreateNote) -> Result<Exit, Error> {
-    let text = standard_input::text(invocation, &[args.text])?;
+    let text = standard_input::text(invocation, &args.text)?;
     let session_id = invocation.session_id(None)?;
     let request = AddNoteRequest {
         session_id: session_id.clone(),

@@ -207,6 +207,7 @@ impl Drop for CancelOnDrop<'_> {
 fn answer(invocation: &Invocation, name: &str, arguments: &Value) -> Result<Exit, Error> {
     let wrong = |message: String| Error::usage(message, "");
     let (workplace, written) = (invocation.workplace()?, arguments.to_string());
+    workplace.check_deny_lists()?;
     let deed = deed_of(invocation, &workplace, name, &written)?;
     let permission = rulings::permission(invocation, &workplace, Door::Mcp, deed)?;
     let closed = || {

@@ -53,13 +53,15 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyChanges) -> Result<Exit,
             .or(verify(invocation, &mut host, args, &workplace))
             .await;
         host.cancel();
-        exit.map(|it| {
-            if it == Exit::NotChecked && settings.allow_unchecked {
-                Exit::Done
-            } else {
-                it
+        match exit {
+            Ok(Exit::NotChecked) if settings.allow_unchecked => Ok(Exit::Done),
+            // the usual end of a watch; a program that reads JSON still gets its last object
+            Err(Error::Interrupted) if args.watch && !invocation.output.json => {
+                invocation.output.rest();
+                Ok(Exit::Interrupted)
             }
-        })
+            other => other,
+        }
     })
 }
 

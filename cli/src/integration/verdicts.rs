@@ -78,6 +78,7 @@ impl<'g> GuestTree<'g> {
                 "change .aiex.toml, or run mix test yourself",
             ));
         }
+        self.workplace.check_deny_lists()?;
         let call = ToolCall {
             call_id,
             name: Verify::NAME.to_owned(),

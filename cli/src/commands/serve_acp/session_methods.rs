@@ -4,7 +4,7 @@ use super::AcpVersion;
 use super::json_rpc::text;
 use super::session_options::{EditorSession, EditorSessions};
 use crate::args::{Ask, Command, TurnOptions};
-use crate::chat::slash_commands::{self, SlashCommand};
+use crate::chat::slash_commands::{self, SlashCommand, model_of};
 use crate::custom_commands::CustomCommands;
 use crate::error::Error;
 use crate::invocation::default_session;
@@ -217,6 +217,7 @@ fn add_servers(
                     .iter()
                     .any(|it| it.name == name && it.transport.extends(&transport)) => {}
             Ok(transport) => {
+                links.await_of_editor(name.clone(), transport.clone());
                 crate::inventory::add_server(invocation, workplace, &links, &name, &transport)?;
             }
             Err(reason) => invocation
@@ -258,7 +259,7 @@ pub(super) fn command(prompt: &Value, session: &EditorSession) -> Result<(Comman
             .any(|(name, ..)| line.split(' ').next() == Some(name))
     };
     if let Some(line) = asked.strip_prefix('/').filter(is_offered)
-        && let SlashCommand::Verb(cli) = slash_commands::read(line)?
+        && let SlashCommand::Verb(mut cli) = slash_commands::read(line)?
     {
         if cli.global.session.is_some() {
             return Err(Error::usage(
@@ -273,6 +274,9 @@ pub(super) fn command(prompt: &Value, session: &EditorSession) -> Result<(Comman
                 "this command makes changes, which the current mode does not allow",
                 "choose another mode",
             ));
+        }
+        if let Some(model) = model_of(&mut cli.command) {
+            model.get_or_insert_with(|| session.model.clone());
         }
         let has_text = !slash_commands::runs_a_turn(&cli.command);
         return Ok((cli.command, has_text));
@@ -316,4 +320,29 @@ fn mention(uri: &str, root: &Path) -> String {
         .strip_prefix("file://")
         .and_then(|path| Path::new(path).strip_prefix(root).ok());
     inside.map_or_else(|| uri.to_owned(), |path| format!("@{}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_uses_the_editors_model_unless_it_names_one() {
+        let session = EditorSession::new(
+            "/shop".into(),
+            "local".to_owned(),
+            Vec::new(),
+            CustomCommands::default(),
+        );
+        for (line, expected) in [
+            ("/explain code Shop.Cart", "local"),
+            ("/create tests Shop.Cart", "local"),
+            ("/review changes", "local"),
+            ("/explain code Shop.Cart --model large", "large"),
+        ] {
+            let prompt = json!([{"type": "text", "text": line}]);
+            let (mut asked, _) = command(&prompt, &session).unwrap();
+            assert_eq!(model_of(&mut asked).unwrap().as_deref(), Some(expected));
+        }
+    }
 }
