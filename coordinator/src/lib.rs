@@ -51,7 +51,7 @@ pub use aiex_consensus::{
 };
 pub use aiex_placement::{
     Liveness, NodeEntry, NodeFacts, NodeId, NodeState, PlacementTable, Quorum, REPLICA_COUNTS,
-    REPLICAS, ShardEntry, ShardId, shard_count, slot_of,
+    ShardEntry, ShardId, shard_count, slot_of,
 };
 pub use aiex_quota::{IsolationPolicy, Limit, LimitKind, LimitUsage, Rate};
 pub use aiex_storage::{BlobHash, Error as StorageError, MAX_BLOB_BYTES, RocksDbLimits};

@@ -5,7 +5,7 @@
 
 use aiex_coordinator::{
     ClusterStatus, GroupReport, Liveness, NodeEntry, NodeId, NodeReport, NodeState, Quorum,
-    REPLICAS, ShardEntry, ShardId,
+    ShardEntry, ShardId,
 };
 use aiex_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +27,8 @@ pub(crate) struct ClusterView {
     /// The node that looks.
     pub(crate) here: NodeId,
     pub(crate) status: ClusterStatus,
+    /// How many each shard should have, as far as there are nodes.
+    pub(crate) replicas: usize,
     pub(crate) vitals: BTreeMap<NodeId, Vitals>,
 }
 
@@ -82,6 +84,7 @@ impl ClusterView {
             quorum: self.has_quorum(),
             failures_tolerated: margins.min().map(|margin| margin.max(0).unsigned_abs()),
             paused: table.paused,
+            replicas: self.replicas as u32,
             answered_by: self.here.to_string(),
             nodes,
             shards,
@@ -146,7 +149,7 @@ impl ClusterView {
     /// What every shard should have. The table names only the next move, and none while no disk has room for it.
     fn replicas_min(&self) -> usize {
         let staying = self.members().filter(|node| node.state == NodeState::Up);
-        staying.count().min(REPLICAS)
+        staying.count().min(self.replicas)
     }
 
     fn shard_to_wire(&self, shard: ShardId, entry: &ShardEntry) -> v1::ShardStatus {

@@ -37,11 +37,12 @@ pub(crate) async fn refresh(services: &Services) {
     );
     let disk = tokio::time::timeout(DISK_WITHIN, coordinator.disk_space());
     let (status, disk) = tokio::join!(coordinator.cluster_status(), disk);
-    if let Ok(status) = status {
+    if let (Ok(status), Ok(replicas)) = (status, coordinator.replicas().await) {
         set_cluster(&ClusterView {
             cluster_id: coordinator.cluster_id().to_string(),
             here: coordinator.node_id(),
             status,
+            replicas,
             vitals: BTreeMap::new(),
         });
     }

@@ -62,6 +62,7 @@ fn view(table: PlacementTable, answering: &[u64]) -> ClusterView {
             liveness: vec![(NodeId(3), Liveness::Dead { for_ms: 9 })],
             table: Arc::new(table),
         },
+        replicas: 3,
         vitals: BTreeMap::new(),
     }
 }
@@ -147,6 +148,11 @@ fn a_shard_that_waits_for_its_next_copy_is_under_replicated() {
     }
     let reasons = view.cluster().reasons;
     assert_eq!(reasons, ["2 shards have too few live replicas"]);
+
+    // it is the chosen count that decides
+    view.replicas = 2;
+    assert_eq!(view.cluster().health, "healthy");
+    view.replicas = 3;
 
     // two nodes cannot hold a third copy
     view.status.table = Arc::new(view.status.table.leaving(NodeId(3)).unwrap());

@@ -103,12 +103,6 @@ impl Cluster for ClusterService {
     ) -> Result<Response<v1::ClusterStatus>, Status> {
         permit(&request, ClusterRead)?;
         let mut cluster = self.look(&Caller::of(&request)).await?.cluster();
-        cluster.replicas = self
-            .services
-            .coordinator
-            .replicas()
-            .await
-            .map_err(Refusal::from)? as u32;
         for problem in &mut cluster.problems {
             problem.since_unix_ms = self.services.recent.since(&problem.message);
         }
@@ -283,6 +277,7 @@ impl ClusterService {
             cluster_id: coordinator.cluster_id().to_string(),
             here,
             status: status?,
+            replicas: coordinator.replicas().await?,
             vitals,
         })
     }

@@ -96,6 +96,7 @@ async fn fingerprint(services: &Services, topic: Topic) -> Option<String> {
                 cluster_id: String::new(),
                 here: services.coordinator.node_id(),
                 status,
+                replicas: services.coordinator.replicas().await.ok()?,
                 vitals: Default::default(),
             }
             .cluster();
