@@ -27,10 +27,15 @@ def refused(script: str, words: str, stdin: str = "") -> None:
     assert ran.returncode != 0 and words in ran.stderr, f"{script} {stdin}\nwas not refused with {words!r}:\n{ran.stderr}"
 
 
-def manual(page: str, heading: str, **variables: str) -> str:
-    """Runs the first commands below a heading of a page in docs/."""
+def commands_of(page: str, heading: str) -> str:
+    """The first commands below a heading of a page in docs/."""
     section = (ROOT / "docs" / f"{page}.md").read_text().split(f"\n## {heading}\n")[1]
-    return run(re.findall(r"```sh\n(.*?)```", section, re.DOTALL)[0], **variables)
+    blocks: list[str] = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
+    return blocks[0]
+
+
+def manual(page: str, heading: str, **variables: str) -> str:
+    return run(commands_of(page, heading), **variables)
 
 
 def wait_until(what: str, holds: Callable[[], object]) -> None:

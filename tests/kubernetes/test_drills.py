@@ -15,7 +15,7 @@ import prometheus
 import provider
 from prometheus import alert, fires
 from release import PROJECT, STATE, aiex, disk_of, machine_of, new_session, unnoticed, upgrade, wait_until_whole, writers
-from shell import ROOT, attempt, manual, refused, run, wait_until
+from shell import ROOT, attempt, commands_of, manual, refused, run, wait_until
 
 CALL_A_MODEL = """curl -sSf "$AIEX_ENDPOINT/v1/chat/completions" -H "authorization: Bearer $AIEX_TOKEN" \
   -d '{"model": "test", "stream": true, "messages": [{"role": "user", "content": "Hello"}]}'"""
@@ -163,7 +163,7 @@ class Drills(TestCase):
     def test_plain_manifests_make_a_cluster(self) -> None:
         run("kubectl create namespace plain && kubectl config set-context --current --namespace plain")
         self.addCleanup(run, "kubectl config set-context --current --namespace aiex && kubectl delete namespace plain")
-        manual("kubernetes", "Secrets")
+        run(commands_of("kubernetes", "Secrets").replace("-n aiex", "-n plain"))
         run(r"""sed 's/\(namespace\|metadata.name\): "aiex"/\1: plain/; s/\.aiex\(\.svc\|$\)/.plain\1/' k8s/aiex.yaml | kubectl apply -f -""")
         run("kubectl rollout status statefulset/aiex")
         shown = run("""token=$(kubectl get secret aiex -o jsonpath='{.data.first-token}' | base64 -d)
