@@ -32,6 +32,7 @@ mod registry;
 mod remote_leaders;
 mod remote_reads;
 mod removal;
+mod removal_grace;
 mod replica_count;
 mod replica_reconciler;
 mod report;

@@ -1,8 +1,8 @@
 //! The placement loop: on the leader of the metadata group, computes and commits the next placement table from gossip and the
 //! nodes' reports.
 //!
-//! Each round decides from the current state only, so a new leader simply starts over. Every node also follows the committed
-//! table and publishes its own address. Ends when the node stops.
+//! Each round decides from the current state and a [`RemovalGrace`], so a new leader simply starts over. Every node also
+//! follows the committed table and publishes its own address. Ends when the node stops.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -16,7 +16,7 @@ use aiex_placement::{
     next_placement,
 };
 use futures_util::future::join_all;
-use tokio::time::{MissedTickBehavior, timeout};
+use tokio::time::{Instant, MissedTickBehavior, timeout};
 
 use crate::{
     Error,
@@ -24,6 +24,7 @@ use crate::{
     local_node::LocalNode,
     metadata::read_table,
     peer_protocol::{PeerRequest, PeerResponse},
+    removal_grace::RemovalGrace,
     replica_count::read_replicas,
     report::NodeReport,
 };
@@ -63,6 +64,7 @@ pub(crate) async fn watch_table_changes(local: Arc<LocalNode>) {
 pub(crate) async fn run_placement_loop(local: Arc<LocalNode>) {
     let mut ticks = tokio::time::interval(DECIDE_EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut grace = RemovalGrace::default();
     loop {
         ticks.tick().await;
         local.learn_addresses();
@@ -71,7 +73,7 @@ pub(crate) async fn run_placement_loop(local: Arc<LocalNode>) {
         }
         ask_whether_gone(&local).await;
         if local.metadata.leadership().borrow().ready
-            && let Err(error) = decide(&local).await
+            && let Err(error) = decide(&local, &mut grace).await
         {
             tracing::info!(%error, "could not commit the new shard placement table; retrying");
         }
@@ -139,14 +141,21 @@ pub(crate) async fn replace_predecessors(local: Arc<LocalNode>) {
     }
 }
 
-async fn decide(local: &Arc<LocalNode>) -> Result<(), Error> {
+async fn decide(local: &Arc<LocalNode>, grace: &mut RemovalGrace) -> Result<(), Error> {
     let reports = local.reports().await;
     let policy = RebalancePolicy {
         replicas: local.metadata.read_local(read_replicas).await??,
         ..RebalancePolicy::default()
     };
     let table = local.table();
-    let observed = observe(local, &reports);
+    let mut observed = observe(local, &reports);
+    let emptied = reports.iter().map(|report| report.node).filter(|node| {
+        let is_leaving = table.node(*node).map(|it| it.state) == Some(NodeState::Leaving);
+        is_leaving && !table.is_holding(*node)
+    });
+    // like a voter, such a node is not let go
+    let waiting = grace.waiting(&emptied.collect(), Instant::now());
+    observed.metadata_voters.extend(waiting);
     match next_placement(&table, &observed, &policy) {
         Some(next) => local.commit_table(next).await.map(|_| ()),
         None => Ok(()),
