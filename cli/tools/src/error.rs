@@ -188,8 +188,9 @@ impl Error {
             }
             Self::TooLarge { .. } => "work on a smaller file, or split this one",
             Self::Call(error) => error.hint(),
-            Self::Stale { .. } | Self::Unseen { .. } => {
-                "read the file again and base the change on its current text"
+            Self::Stale { .. } => "read the file again and base the change on its current text",
+            Self::Unseen { .. } => {
+                "read the file again, all of it, and base the change on its current text"
             }
             Self::ProgramNotLent { .. } => {
                 "commands get the programs on the user's PATH, except shims; call a program of the project by its path, \

@@ -168,6 +168,9 @@ impl Executor {
         }
         let Some(new) = &wish.change else {
             let (present, named) = (before.as_deref(), wish.expected_hash.as_deref());
+            if present.is_some() {
+                self.check_read_wholly(&place.shown, named)?;
+            }
             let base = present.and_then(|it| self.base_of(&place, it, named));
             check_hash(
                 &place,
@@ -224,6 +227,9 @@ impl Executor {
         change: &Change,
         expected: Option<&str>,
     ) -> Result<Applied> {
+        if matches!(change, Change::Whole(_)) {
+            self.check_read_wholly(&place.shown, expected)?;
+        }
         // undo names a whole hash, and a replay follows no session
         let may_restore = expected.is_some_and(is_hash) || self.session.get().is_none();
         let is_restoring = |text: &str| may_restore && self.was_kept(text);

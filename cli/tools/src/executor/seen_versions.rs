@@ -25,11 +25,13 @@ const KEPT_FOR: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 const DIFF_TIME_MAX: Duration = Duration::from_secs(1);
 /// In the place of a hash: others changed the file, and the model has seen none of its versions.
 const UNSEEN: &str = "unseen";
+const LINE_READ: u8 = b'+';
+const LINE_UNREAD: u8 = b'-';
 
 /// The session whose calls an executor carries out.
 #[derive(Debug)]
 pub(super) struct FollowedSession {
-    /// Has a hash for each path, and a mark for each version that the model knows by its hash but not wholly.
+    /// Has a hash for each path, a mark for each version that the model has known, and the lines of partly read saves.
     directory: PathBuf,
     began_unix_ms: i64,
 }
@@ -70,6 +72,11 @@ impl Executor {
             return;
         };
         self.memory().shown_rules.insert(place.shown.clone());
+        if is_whole {
+            self.forget(&lines_record(&place.shown));
+        } else if self.is_unread_save(&place) {
+            self.record_seen(&lines_record(&place.shown), "");
+        }
         if is_whole || self.seen(&place.shown).is_none() {
             match place.root.read_text(&place.path) {
                 Ok(file) if file.hash == hash => self.see(&place.shown, &file.content),
@@ -80,12 +87,38 @@ impl Executor {
 
     /// Notes that the model has read these lines, counted from 0.
     pub(super) fn note_read(&self, path: &str, text: &str, lines: &Range<usize>) {
+        self.count_lines(path, text, lines);
         let known = self.seen(path).and_then(|hash| self.contents.get(&hash));
         let known = known.map_or_else(|| text.to_owned(), |known| with_lines(&known, text, lines));
-        if known != text {
-            self.mark_unread(path, text);
-        }
         self.see(path, &known);
+    }
+
+    /// Keeps count of the lines read of a save that has no earlier version to be merged with, until all are.
+    fn count_lines(&self, path: &str, text: &str, lines: &Range<usize>) {
+        let name = lines_record(path);
+        let earlier = self.seen(&name);
+        let is_unread = |place| self.is_unread_save(&place);
+        if earlier.is_none() && !self.workspace.place(path).is_ok_and(is_unread) {
+            return;
+        }
+        match with_lines_counted(&earlier.unwrap_or_default(), text, lines) {
+            Some(record) => self.record_seen(&name, &record),
+            None => self.forget(&name),
+        }
+    }
+
+    fn is_unread_save(&self, place: &ResolvedPath<'_>) -> bool {
+        let is_newer = |session: &FollowedSession| session.began_before_change_of(place);
+        self.seen(&place.shown).is_none_or(|it| it == UNSEEN)
+            && self.session.get().is_some_and(is_newer)
+    }
+
+    /// Refuses to let a model replace or delete a save of which it has read only a part.
+    pub(super) fn check_read_wholly(&self, path: &str, named: Option<&str>) -> Result<()> {
+        if named.is_some_and(is_hash) || self.seen(&lines_record(path)).is_none() {
+            return Ok(());
+        }
+        check_seen(path, Some(UNSEEN))
     }
 
     /// Notes a change by the session itself. What it had not seen of the file stays unseen.
@@ -93,6 +126,9 @@ impl Executor {
         let (Some(after), path) = (&change.after, &change.path) else {
             return;
         };
+        if change.before.is_none() {
+            self.forget(&lines_record(path));
+        }
         let seen = self.seen(path).zip(change.before.as_ref());
         let known = match seen.filter(|(hash, before)| *hash != content_hash(before)) {
             Some((hash, before)) => self
@@ -101,9 +137,6 @@ impl Executor {
                 .and_then(|known| three_way(before, &known, after)),
             None => Some(after.clone()),
         };
-        if known.as_ref() != Some(after) {
-            self.mark_unread(path, after);
-        }
         if let Some(known) = known {
             self.see(path, &known);
         }
@@ -118,7 +151,8 @@ impl Executor {
 
     /// The hash of the version that a write was made for, if one is known.
     ///
-    /// A program names a whole hash. A model gets short ones, also of versions that it has not read.
+    /// A program names a whole hash. A model gets short ones, also of versions that it has not read, so one counts only
+    /// if this machine saw the session read it.
     pub(super) fn base_of(
         &self,
         place: &ResolvedPath<'_>,
@@ -129,25 +163,19 @@ impl Executor {
             return named.map(str::to_owned);
         };
         let path = &place.shown;
-        let named = named.filter(|hash| is_hash(hash) || !session.is_marked_unread(path, hash));
-        // it may have read this version on another machine, or before a fork
-        let knows_present =
-            named.is_some_and(|hash| !is_hash(hash) && names(hash, &content_hash(present)));
-        let mut seen = self.seen(path);
         // also when the write names its base, as it does not show the rest of the file
-        if seen.is_none() && !knows_present && session.began_before_change_of(place) {
+        if self.seen(path).is_none() && session.began_before_change_of(place) {
             self.record_seen(path, UNSEEN);
-            seen = Some(UNSEEN.to_owned());
+            return Some(named.filter(|it| is_hash(it)).unwrap_or(UNSEEN).to_owned());
         }
         match named {
-            Some(hash) if !knows_present => Some(hash.to_owned()),
-            _ => seen,
+            Some(hash) if is_hash(hash) => Some(hash.to_owned()),
+            Some(hash) if !names(hash, &content_hash(present)) => {
+                let was_known = self.seen(&known_mark(path, hash)).is_some();
+                Some(if was_known { hash } else { UNSEEN }.to_owned())
+            }
+            _ => self.seen(path),
         }
-    }
-
-    /// An answer gives the model the hash of `text`, although it has not read all of it.
-    fn mark_unread(&self, path: &str, text: &str) {
-        self.record_seen(&unread_mark(path, &content_hash(text)), "");
     }
 
     fn seen(&self, path: &str) -> Option<String> {
@@ -157,7 +185,16 @@ impl Executor {
     fn see(&self, path: &str, text: &str) {
         if self.session.get().is_some() {
             let kept = self.contents.put(text, Keep::IfPossible);
-            self.record_seen(path, &kept.unwrap_or_else(|_| content_hash(text)));
+            let hash = kept.unwrap_or_else(|_| content_hash(text));
+            self.record_seen(&known_mark(path, &hash), "");
+            self.record_seen(path, &hash);
+        }
+    }
+
+    /// After a failure a write is refused.
+    fn forget(&self, record: &str) {
+        if let Some(session) = self.session.get() {
+            fs::remove_file(named_in(&session.directory, record)).ok();
         }
     }
 
@@ -180,20 +217,6 @@ impl FollowedSession {
             file.ctime() * 1_000 + file.ctime_nsec() / 1_000_000 > self.began_unix_ms
         })
     }
-
-    /// By any session, as a fork has the hashes of its origin's conversation.
-    fn is_marked_unread(&self, path: &str, hash: &str) -> bool {
-        let mark = unread_mark(path, hash);
-        let sessions = self
-            .directory
-            .parent()
-            .and_then(|all| fs::read_dir(all).ok());
-        sessions
-            .into_iter()
-            .flatten()
-            .flatten()
-            .any(|session| named_in(&session.path(), &mark).exists())
-    }
 }
 
 /// The refusal of a write that has no base, if this is none.
@@ -211,8 +234,31 @@ pub(super) fn named_in(directory: &Path, name: &str) -> PathBuf {
 }
 
 /// No path has a NUL byte, so this is not the name of one.
-fn unread_mark(path: &str, hash: &str) -> String {
-    format!("{path}\0{}", short(hash))
+fn known_mark(path: &str, hash: &str) -> String {
+    format!("{path}\0known {}", short(hash))
+}
+
+fn lines_record(path: &str) -> String {
+    format!("{path}\0lines")
+}
+
+/// The hash of `text` and a byte for each of its lines, or `None` if all are read. Those of another version do not count.
+fn with_lines_counted(record: &str, text: &str, lines: &Range<usize>) -> Option<String> {
+    let hash = content_hash(text);
+    let earlier = record.strip_prefix(&hash).unwrap_or_default().as_bytes();
+    let is_read = |line| lines.contains(&line) || earlier.get(line) == Some(&LINE_READ);
+    let marks: String = (0..text.split_inclusive('\n').count())
+        .map(|line| {
+            char::from(if is_read(line) {
+                LINE_READ
+            } else {
+                LINE_UNREAD
+            })
+        })
+        .collect();
+    marks
+        .contains(char::from(LINE_UNREAD))
+        .then(|| hash + &marks)
 }
 
 /// `known` with those of the changes up to `present` that lie within some lines of `present`.

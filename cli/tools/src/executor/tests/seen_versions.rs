@@ -133,10 +133,62 @@ fn a_refusal_gives_no_way_to_replace_an_unread_file() {
 }
 
 #[test]
-fn a_file_that_was_read_on_another_machine_is_known_by_its_hash() {
+fn a_hash_from_another_machine_does_not_prove_that_the_whole_file_was_read() {
+    for is_saved_again in [false, true] {
+        let kit = unread();
+        let other = kit.again();
+        other.follow_session("other", 0).unwrap();
+        other.note_shown("a.js", &content_hash(TEXT), true);
+        let told = short_hash(&kit);
+        if is_saved_again {
+            kit.put("a.js", &TEXT.replace("title", "saved"));
+        }
+        write_on(&kit, &told, "title\n\none\n");
+        assert!(kit.text("a.js").ends_with("two\n"), "{is_saved_again}");
+    }
+}
+
+#[test]
+fn an_unread_save_is_replaced_or_deleted_only_after_every_line_was_read() {
     let kit = unread();
-    write_on(&kit, &short_hash(&kit), "new\n");
+    let read = |start: u32, end: u32| {
+        let arguments = json!({"path": "a.js", "start_line": start, "end_line": end});
+        kit.run("read_file", arguments)
+    };
+    for (start, end) in [(4, 5), (1, 2)] {
+        read(start, end);
+        let refusal = write_on(&kit, &short_hash(&kit), "new\n");
+        assert!(refusal.output.contains("all of it"), "{refusal:?}");
+        let delete = json!({"files": [{"path": "a.js", "delete": true}]});
+        kit.run("edit_files", delete);
+        assert_eq!(kit.text("a.js"), TEXT);
+    }
+    read(3, 3);
+    write(&kit, "new\n");
     assert_eq!(kit.text("a.js"), "new\n");
+}
+
+#[test]
+fn a_prompt_with_a_part_of_an_unread_save_does_not_let_it_be_replaced() {
+    let kit = unread();
+    for (is_whole, expected) in [(false, TEXT), (true, "new\n")] {
+        kit.executor
+            .note_shown("a.js", &content_hash(TEXT), is_whole);
+        write(&kit, "new\n");
+        assert_eq!(kit.text("a.js"), expected);
+    }
+}
+
+#[test]
+fn the_hash_of_an_earlier_read_is_a_base() {
+    let kit = saved_since();
+    kit.run("read_file", json!({"path": "a.js"}));
+    write_on(
+        &kit,
+        &content_hash(TEXT)[..12],
+        &TEXT.replace("title", "new"),
+    );
+    assert_eq!(kit.text("a.js"), "new\n\none\n\ntwo\n\nmine\n");
 }
 
 #[test]
