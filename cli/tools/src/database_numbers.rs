@@ -18,25 +18,49 @@ use crate::{
 const FIRST: u32 = 1_000;
 const COUNT: u32 = 9_000;
 
-/// The number of the checkout at `root`: the one that its path gives, or else the next that no other checkout has.
+/// The number of the checkout at `root`: the one that it has, or else a free one.
 ///
 /// # Errors
 /// When the directory cannot be used, or every number belongs to a checkout that still exists.
 pub(crate) fn number_of(root: &Path, directory: Option<&Path>) -> Result<u32> {
-    let hash = parts_hash(&[&root.display().to_string()]);
-    let start = u32::from_str_radix(&hash[..7], 16).unwrap_or(0) % COUNT;
+    let path = root.to_string_lossy();
     let Some(directory) = directory else {
-        return Ok(FIRST + start);
+        return Ok(FIRST + place_of(&[&path]));
     };
-    let _lock = Lock::wait(&directory.join("lock"))?;
+    // colleagues may share a database server and have their checkouts at one path, such as `/workspace`
+    let system = rustix::system::uname();
+    let (host, user) = (
+        system.nodename().to_string_lossy(),
+        directory.to_string_lossy(),
+    );
+    let start = place_of(&[&path, &host, &user]);
     let numbers = (start..start + COUNT).map(|place| FIRST + place % COUNT);
-    claim(root, directory, numbers).map_err(|error| {
+    let _lock = Lock::wait(&directory.join("lock"))?;
+    let number = held_by(root, directory)
+        .and_then(|held| held.map_or_else(|| claim(root, directory, numbers), Ok));
+    number.map_err(|error| {
         let attempt = format!("numbering the test database in {}", directory.display());
         Error::io(attempt, error)
     })
 }
 
-/// No file is ever removed, so the search ends at the same number each time.
+fn place_of(parts: &[&str]) -> u32 {
+    u32::from_str_radix(&parts_hash(parts)[..7], 16).unwrap_or(0) % COUNT
+}
+
+/// A checkout keeps its number when the machine gets another name.
+fn held_by(root: &Path, directory: &Path) -> io::Result<Option<u32>> {
+    for entry in fs::read_dir(directory)? {
+        let entry = entry?;
+        if let Ok(number) = entry.file_name().to_string_lossy().parse()
+            && fs::read(entry.path())? == root.as_os_str().as_bytes()
+        {
+            return Ok(Some(number));
+        }
+    }
+    Ok(None)
+}
+
 fn claim(root: &Path, directory: &Path, numbers: impl Iterator<Item = u32>) -> io::Result<u32> {
     let take = |number: u32| {
         let file = directory.join(number.to_string());
@@ -50,9 +74,6 @@ fn claim(root: &Path, directory: &Path, numbers: impl Iterator<Item = u32>) -> i
             Err(error) if error.kind() == io::ErrorKind::NotFound => return take(number),
             Err(error) => return Err(error),
         };
-        if holder == root {
-            return Ok(number);
-        }
         if abandoned.is_none() && !holder.exists() {
             abandoned = Some(number);
         }
@@ -65,20 +86,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn checkouts_whose_paths_give_one_number_get_two() {
-        let mut seen = std::collections::BTreeMap::new();
-        let mut roots = (0..=COUNT).map(|count| PathBuf::from(format!("/shop{count}")));
-        let pair = roots.find_map(|root| {
-            let earlier = seen.insert(number_of(&root, None).unwrap(), root.clone())?;
-            Some([earlier, root])
-        });
-        let pair = pair.unwrap();
+    fn users_with_a_checkout_at_one_path_do_not_all_get_one_number() {
+        let homes = [(); 4].map(|()| tempfile::tempdir().unwrap());
+        let number = |home: &tempfile::TempDir| number_of(Path::new("/shop"), Some(home.path()));
+        let numbers = homes.each_ref().map(|home| number(home).unwrap());
+        assert_ne!(numbers, [numbers[0]; 4]);
+        assert_eq!(numbers, homes.each_ref().map(|home| number(home).unwrap()));
+    }
+
+    #[test]
+    fn a_checkout_keeps_the_number_that_it_has() {
         let directory = tempfile::tempdir().unwrap();
-        let number = |at: usize| number_of(&pair[at], Some(directory.path())).unwrap();
-        let (first, second) = (number(0), number(1));
-        assert_eq!(first, number_of(&pair[0], None).unwrap());
-        assert_ne!(first, second);
-        assert_eq!((number(1), number(0)), (second, first));
+        fs::write(directory.path().join("4711"), "/shop").unwrap();
+        let number = number_of(Path::new("/shop"), Some(directory.path()));
+        assert_eq!(number.unwrap(), 4711);
     }
 
     #[test]
