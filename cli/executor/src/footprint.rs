@@ -6,7 +6,9 @@ use crate::upload_sources::blocking;
 use aiex_client::Client;
 use aiex_project_files::is_fetched_or_built;
 use aiex_proto::code::ErrorCode;
-use aiex_proto::conflicts::{FOOTPRINT_BYTES_MAX, FOOTPRINT_FILES_MAX, FOOTPRINT_TEXT_BYTES_MAX};
+use aiex_proto::conflicts::{
+    FOOTPRINT_BYTES_MAX, FOOTPRINT_FILES_MAX, FOOTPRINT_TEXT_BYTES_MAX, PARTIAL_HISTORY_SUFFIX,
+};
 use aiex_proto::v1::{ConflictReport, FootprintEntry, ReportFootprintRequest};
 use aiex_tools::{Executor, FileChange};
 use ignore::overrides::Override;
@@ -130,14 +132,18 @@ impl UnmergedChanges {
                 .get(&path)
                 .cloned()
                 .unwrap_or_default();
+            let read = versions.len();
             versions.retain(|it| it.len() <= FOOTPRINT_TEXT_BYTES_MAX);
             versions.truncate(aiex_proto::conflicts::FOOTPRINT_VERSIONS_MAX);
-            let digest = format!(
+            let mut digest = format!(
                 "{:.16}-{:.16}-{}",
                 hash(&before),
                 hash(&after),
                 versions.len()
             );
+            if versions.len() < read || self.commits.lacking_versions.contains(&path) {
+                digest.push_str(PARTIAL_HISTORY_SUFFIX);
+            }
             self.files.insert(
                 path.clone(),
                 Arc::new(FootprintEntry {
@@ -197,10 +203,10 @@ impl UnmergedChanges {
 
     /// Adds to a node's report what that was never sent.
     pub fn with_omissions(&self, report: ConflictReport) -> ConflictReport {
-        let partial = self.files.values().filter(|file| {
-            let read = self.commits.versions.get(&file.path).map_or(0, Vec::len);
-            file.versions.len() < read || self.commits.lacking_versions.contains(&file.path)
-        });
+        let partial = self
+            .files
+            .values()
+            .filter(|file| file.digest.ends_with(PARTIAL_HISTORY_SUFFIX));
         ConflictReport {
             skipped_paths: self.skipped.iter().cloned().collect(),
             partial_histories: partial.map(|file| file.path.clone()).collect(),

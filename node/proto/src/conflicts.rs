@@ -11,6 +11,8 @@ pub const FOOTPRINT_TEXT_BYTES_MAX: usize = 512 << 10;
 
 /// Earlier versions of one file.
 pub const FOOTPRINT_VERSIONS_MAX: usize = 16;
+/// Ends the digest of a file whose versions a limit has cut. Earlier releases keep and copy a digest unread.
+pub const PARTIAL_HISTORY_SUFFIX: &str = "-partial";
 
 impl TreeConflict {
     /// Whose work it is, as far as they allow, and how old; to follow a sentence.

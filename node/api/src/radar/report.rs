@@ -8,6 +8,7 @@ use crate::services::Services;
 use crate::tasks::computing;
 use aiex_contract::PathRule;
 use aiex_governance::{Refusal, call_audit as audit};
+use aiex_proto::conflicts::PARTIAL_HISTORY_SUFFIX;
 use aiex_proto::v1::{ConflictReport, ConflictingSession, TreeConflict};
 use aiex_radar::{Collision, LiveTree, Urgency, compare};
 use aiex_security::{Permit, SessionRead};
@@ -216,7 +217,7 @@ fn to_wire(ours: &LiveTree, others: &[ComparedTree], with_details: bool) -> Conf
             path: it.path.clone(),
             line: it.line,
             name: it.name.clone(),
-            message: it.message(),
+            message: message(it, tree),
             other,
             age_hours: u32::try_from(
                 (aiex_governance::now_unix_ms() - tree.reported_unix_ms) / 3_600_000,
@@ -227,4 +228,57 @@ fn to_wire(ours: &LiveTree, others: &[ComparedTree], with_details: bool) -> Conf
         });
     }
     report
+}
+
+/// Says so when the version at which two branches part may be among those that the other side could not send.
+fn message(collision: &Collision, theirs: &LiveTree) -> String {
+    let is_partial = [&collision.path, &collision.theirs.0]
+        .into_iter()
+        .filter_map(|path| theirs.digests.get(path))
+        .any(|digest| digest.ends_with(PARTIAL_HISTORY_SUFFIX));
+    let mut message = collision.message();
+    if is_partial {
+        message.push_str("; this may be false if you share commits, as their branch has more file versions than are compared");
+    }
+    message
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use aiex_radar::CollisionKind;
+
+    #[test]
+    fn a_conflict_is_uncertain_where_the_other_side_lacks_versions() {
+        for (our_path, their_path, is_uncertain) in [
+            ("cut.ex", "cut.ex", true),
+            ("ours.ex", "cut.ex", true),
+            ("cut.ex", "whole.ex", true),
+            ("whole.ex", "whole.ex", false),
+        ] {
+            let digests = [("cut.ex", "a-b-16-partial"), ("whole.ex", "a-b-16")];
+            let other = ComparedTree {
+                tree: Arc::new(LiveTree {
+                    digests: digests
+                        .map(|(path, digest)| (path.to_owned(), digest.to_owned()))
+                        .into(),
+                    ..Default::default()
+                }),
+                collisions: vec![Collision {
+                    kind: CollisionKind::CallsRemoved,
+                    path: our_path.to_owned(),
+                    name: "Price.plus/2".to_owned(),
+                    line: 1,
+                    theirs: (their_path.to_owned(), 1),
+                }],
+                title: None,
+            };
+            let report = to_wire(&LiveTree::default(), &[other], false);
+            assert_eq!(
+                report.conflicts[0].message.contains("may be false"),
+                is_uncertain,
+                "{our_path} and {their_path}"
+            );
+        }
+    }
 }
