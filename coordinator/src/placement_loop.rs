@@ -153,9 +153,8 @@ async fn decide(local: &Arc<LocalNode>, grace: &mut RemovalGrace) -> Result<(), 
         let is_leaving = table.node(*node).map(|it| it.state) == Some(NodeState::Leaving);
         is_leaving && !table.is_holding(*node)
     });
-    // like a voter, such a node is not let go
     let waiting = grace.waiting(&emptied.collect(), Instant::now());
-    observed.metadata_voters.extend(waiting);
+    observed.lingering.extend(waiting);
     match next_placement(&table, &observed, &policy) {
         Some(next) => local.commit_table(next).await.map(|_| ()),
         None => Ok(()),
@@ -183,16 +182,11 @@ fn observe(local: &LocalNode, reports: &[NodeReport]) -> Observations {
     }
     // A node that leaves still needs the metadata group until it has heard that it holds nothing.
     let epoch = local.table().epoch;
-    let mut metadata_voters = local.metadata_voters();
-    metadata_voters.extend(
-        reports
-            .iter()
-            .filter(|it| it.epoch < epoch)
-            .map(|it| it.node),
-    );
+    let behind = reports.iter().filter(|it| it.epoch < epoch);
     Observations {
         liveness: local.liveness(),
-        metadata_voters,
+        metadata_voters: local.metadata_voters(),
+        lingering: behind.map(|it| it.node).collect(),
         shards: shards
             .into_iter()
             .map(|(shard, (_, seen))| (shard, seen))

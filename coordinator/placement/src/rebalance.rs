@@ -50,6 +50,8 @@ pub struct Observations {
     pub full_disks: BTreeSet<NodeId>,
     /// Who votes in the metadata group: a node is not let go before it has no vote there.
     pub metadata_voters: BTreeSet<NodeId>,
+    /// Leaving nodes that are not let go yet: one has not heard that it holds nothing, or load balancers have not.
+    pub lingering: BTreeSet<NodeId>,
 }
 
 /// What the leader of a shard reports about its group.
@@ -117,6 +119,7 @@ fn tombstone_drained_nodes(next: &mut PlacementTable, seen: &Observations, known
         known.is_holding(node)
             || next.is_holding(node)
             || seen.metadata_voters.contains(&node)
+            || seen.lingering.contains(&node)
             || !known.shards().all(|(shard, _)| is_free(shard))
     };
     let leaving = next.nodes.iter().filter(|n| n.state == NodeState::Leaving);

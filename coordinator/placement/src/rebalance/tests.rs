@@ -222,6 +222,9 @@ fn a_node_leaves_when_nobody_names_it_any_more() {
     let mut outdated = calm(&empty);
     outdated.shards.get_mut(&ShardId(0)).unwrap().epoch -= 1;
     assert!(stays(&empty, &outdated));
+    let mut lingering = calm(&empty);
+    lingering.lingering.insert(leaver);
+    assert!(stays(&empty, &lingering));
     let gone = next(&empty, &calm(&empty)).unwrap();
     assert_eq!(gone.node(leaver).unwrap().state, NodeState::Tombstoned);
     assert!(gone.draining.is_empty());

@@ -309,6 +309,7 @@ impl World {
                 .collect(),
             full_disks: BTreeSet::new(),
             metadata_voters: self.metadata.future_voters(),
+            lingering: BTreeSet::new(),
         }
     }
 
