@@ -1,3 +1,5 @@
+//! What is taken from the settings of other agents.
+
 use super::*;
 
 #[test]

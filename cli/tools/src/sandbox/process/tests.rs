@@ -1,3 +1,5 @@
+//! Real child processes: their output, limits and ends.
+
 use super::*;
 
 fn shell(script: &str, stdin: Option<&str>, limit_ms: u64) -> Finished {
