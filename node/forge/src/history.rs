@@ -128,14 +128,8 @@ fn pack(
         ],
         &[],
     )?);
-    let commits = BTreeSet::from_iter(log.lines().filter_map(|it| it.split(' ').next()));
-    let is_edge =
-        |line: &&str| !line.contains(' ') || line.split(' ').any(|it| !commits.contains(it));
-    let shallow = String::from_iter(
-        log.lines()
-            .filter(is_edge)
-            .flat_map(|it| [it.split(' ').next().unwrap_or_default(), "\n"]),
-    );
+    let (commits, edges) = commits_and_edges(&log);
+    let shallow = String::from_iter(edges.into_iter().flat_map(|id| [id, "\n"]));
     let tags = tags
         .lines()
         .filter_map(|it| it.split_once([' ', '\t']))
@@ -172,6 +166,23 @@ fn pack(
         .zip([pack, shallow.into(), tags.into()])
         .try_for_each(|(name, bytes)| std::fs::write(into.join(name), bytes))
         .map_err(Error::file(into))
+}
+
+/// The commits to send of `rev-list --parents`, and those at which the history ends.
+///
+/// Git hides all parents of a shallow commit, so the merge of an older branch brings that branch's tip along.
+fn commits_and_edges(log: &str) -> (BTreeSet<&str>, BTreeSet<&str>) {
+    let recent = BTreeSet::from_iter(log.lines().filter_map(|it| it.split(' ').next()));
+    let mut edges = BTreeSet::new();
+    for line in log.lines() {
+        let (commit, parents) = line.split_once(' ').unwrap_or((line, ""));
+        if parents.split(' ').any(|it| recent.contains(it)) {
+            edges.extend(parents.split(' ').filter(|it| !recent.contains(it)));
+        } else {
+            edges.insert(commit);
+        }
+    }
+    (&recent | &edges, edges)
 }
 
 fn installed(root: &Path) -> Result<InstalledGit, Error> {

@@ -5,6 +5,7 @@ mod feedback;
 #[allow(unreachable_pub)]
 #[path = "../../../../tests/fixture/gitea.rs"]
 mod gitea;
+mod history;
 mod mocks;
 mod publishing;
 mod random_checkouts;
