@@ -12,12 +12,17 @@ if cmp -s "$new" "$old"; then exit 0; fi
 settings() { git config --file "$1" --no-includes --list | sort; }
 settings "$old" >"$scratch/old"
 settings "$new" >"$scratch/new"
-upstream='^branch\.[^=]+\.(remote|merge)=[A-Za-z0-9_./+@-]+$'
+upstream='^branch\.[^=]+\.(remote|merge)=.'
 comm -23 "$scratch/old" "$scratch/new" | grep -E "$upstream" | while IFS='=' read -r key _; do
   git config --local --unset-all "$key" || true
 done
+is_valid() { # key, value
+  case $1 in
+  *.remote) [ "$2" = . ] || git remote | grep -qxF -- "$2" ;;
+  *) git check-ref-format "refs/heads/$2" ;;
+  esac
+}
 comm -13 "$scratch/old" "$scratch/new" | grep -E "$upstream" | while IFS='=' read -r key value; do
-  case $key in *.remote) [ "$value" = . ] || git remote | grep -qxF -- "$value" || continue ;; esac
-  git config --local "$key" "$value"
-done
-comm -13 "$scratch/old" "$scratch/new" | grep -vE "$upstream" | cut -d= -f1 >"$scratch/refused"
+  if is_valid "$key" "$value"; then git config --local -- "$key" "$value"; else echo "$key"; fi
+done >"$scratch/refused"
+comm -13 "$scratch/old" "$scratch/new" | grep -vE "$upstream" | cut -d= -f1 >>"$scratch/refused"

@@ -103,6 +103,18 @@ fn a_day_of_local_git_ends_as_with_the_persons_own() {
 }
 
 #[test]
+fn a_branch_of_any_name_gets_its_upstream() {
+    let project = with_origin(repository());
+    for name in ["fix/#12", "größe"] {
+        own_git(&project, &format!("push origin main:{name}"));
+        let outcome = inside(&project, &format!("git switch '{name}'"));
+        assert!(!outcome.output.contains("discarded"), "{outcome:?}");
+        let upstream = own_git(&project, "rev-parse --abbrev-ref @{upstream}");
+        assert_eq!(upstream, format!("origin/{name}"));
+    }
+}
+
+#[test]
 fn a_conflict_waits_for_the_next_command() {
     let project = repository();
     let script = "git switch -c b && echo b >a.txt && git commit -qam B && git switch main && echo c >a.txt && git commit -qam C && git rebase b";
