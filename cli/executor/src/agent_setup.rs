@@ -248,7 +248,8 @@ impl AgentSetup {
         let mut others = Vec::new();
         for (key, value) in entries_of(file) {
             let is_read = ["permissions", "hooks"].contains(&key.as_str()) && value.is_object();
-            if !is_read && key != "$schema" {
+            // Claude Code writes its colours there at its first start
+            if !is_read && !["$schema", "theme"].contains(&key.as_str()) {
                 others.push(key.clone());
             }
         }

@@ -169,7 +169,7 @@ fn write(changes: Vec<SettingsChange>) -> Result<BTreeSet<PathBuf>, Error> {
 fn record_map(invocation: &Invocation, workplace: &Workplace) -> Result<Verdict, Error> {
     invocation
         .output
-        .note("running the tests once, to record which code each of them uses");
+        .note("recording which code each test uses; tests without a record run once");
     let starting = ToolHost::start(invocation.tools_place(workplace, &invocation.settings(None)?))?;
     crate::runtime::to_end(async {
         let mut host = starting.ready().await?;

@@ -28,7 +28,7 @@ fn a_managed_deny_list_holds_and_is_not_one_that_a_worker_gets() {
 
 #[test]
 fn every_unused_setting_is_named() {
-    let file = serde_json::json!({"model": "m", "permissions": {
+    let file = serde_json::json!({"model": "m", "theme": "dark", "permissions": {
         "allow": [], "deny": [], "defaultMode": "plan", "disableAutoMode": "disable",
     }});
     let mut setup = AgentSetup::default();

@@ -140,9 +140,18 @@ pub(super) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> Strin
                 .message
                 .as_deref()
         });
-        Vec::from_iter(counted).join("\n")
+        numbered(counted)
     };
     clip(text, DETAILS_BYTES_MAX)
+}
+
+/// Each message was formatted alone, as the first failure.
+fn numbered<'m>(messages: impl Iterator<Item = &'m str>) -> String {
+    let with_number = |(message, number): (&str, usize)| match message.strip_prefix("  1) ") {
+        Some(rest) => format!("{number:3}) {rest}"),
+        None => message.to_owned(),
+    };
+    Vec::from_iter(messages.zip(1..).map(with_number)).join("\n")
 }
 
 /// Without the lines that have only the dots of passing tests, and with no two empty lines in a row.
@@ -197,6 +206,12 @@ mod tests {
             };
             assert_eq!(common_error(&ran, &tests).as_deref(), expected);
         }
+    }
+
+    #[test]
+    fn failures_of_several_files_are_counted_on() {
+        let text = super::numbered(["  1) test a\n", "  1) test b\n"].into_iter());
+        assert_eq!(text, "  1) test a\n\n  2) test b\n");
     }
 
     #[test]
