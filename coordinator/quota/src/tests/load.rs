@@ -96,8 +96,8 @@ impl Kept {
     }
 
     /// Counts an admission, and says by how much it is too much.
-    pub(super) fn admit(&mut self, amount: u64, now: u64) -> Option<u64> {
-        let excess = self.excess(amount, 0, now);
+    pub(super) fn admit(&mut self, amount: u64, allowed: u64, now: u64) -> Option<u64> {
+        let excess = self.excess(amount, allowed, now);
         match &mut self.truth {
             Truth::Rate(ideal) => ideal.admit(amount),
             Truth::Budget(gone, _) | Truth::InFlight(gone, _) => *gone += amount,

@@ -392,7 +392,10 @@ impl World {
             Ok(reservation) => {
                 let ReservationId { run, number, .. } = reservation.id();
                 for (limit, amount) in &request.amounts {
-                    if let Some(excess) = self.load.with_margin[*limit].admit(*amount, self.now) {
+                    let kept = &mut self.load.with_margin[*limit];
+                    // a dead node's money is released after ten minutes, and reported as such
+                    let released = self.ledger.usage(kept.key()).unwrap().possible_overshoot;
+                    if let Some(excess) = kept.admit(*amount, released, self.now) {
                         self.violation.get_or_insert(format!(
                             "{excess} too much was admitted of limit {limit}"
                         ));
