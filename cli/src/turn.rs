@@ -432,7 +432,7 @@ impl<'a> PreparedTurn<'a, ToolHost> {
                 .in_mode(self.mode),
             tree: Some(aiex_executor::SubtaskTree {
                 project: self.workplace.project.name,
-                root: self.workplace.project.root,
+                root: self.workplace.project.root.clone(),
                 exclude: self.workplace.settings.exclude,
                 person: self.workplace.person,
                 radar_names: self.workplace.settings.radar_names,
@@ -446,7 +446,8 @@ impl<'a> PreparedTurn<'a, ToolHost> {
             state,
         };
         self.invocation.output.progress("attaching");
-        let frontend = TerminalFrontend::new(self.invocation, self.route.local);
+        let root = self.workplace.project.root;
+        let frontend = TerminalFrontend::new(self.invocation, root, self.route.local);
         let mut driver = Driver::attach(client, self.tools, frontend, config).await?;
         driver.frontend.view.session(&summary)?;
         Ok(driver)

@@ -65,6 +65,16 @@ fn callers_and_a_rename_of_fifty_files_fit_a_small_prompt() -> Result<()> {
 }
 
 #[test]
+fn a_rename_warns_of_a_sibling_project_that_uses_this_one() -> Result<()> {
+    let world = World::scripted_shop(Script::of_steps(vec![rename(), Step::text("Renamed.")]))?;
+    let mix = "defmodule Till do\n  def project, do: [app: :till, deps: [{:shop, path: \"../shop\"}]]\nend\n";
+    world.write("../till/mix.exs", mix)?;
+    let said = world.ask(&["--yes", "rename"])?.transcript();
+    ensure!(said.contains("till depends on this project"), "{said}");
+    Ok(())
+}
+
+#[test]
 fn a_refactoring_keeps_to_the_policy_and_is_undone_whole() -> Result<()> {
     let world = with_callers(vec![rename(), Step::text("Tried.")])?;
     let before = world.files()?;

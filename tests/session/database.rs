@@ -226,6 +226,16 @@ fn a_changed_migration_runs_again_and_the_last_verdict_is_confirmed() -> Result<
 }
 
 #[test]
+fn a_missing_grant_is_told_without_an_error_of_mix() -> Result<()> {
+    let shop = Stocked::new(Vec::new())?;
+    let ran = shop.run(&["verify", "changes", "test/stock_test.exs"])?;
+    let said = ran.transcript();
+    ensure!(said.contains("aiex create grant service"), "{said}");
+    ensure!(!said.contains("** (Mix)"), "{said}");
+    Ok(())
+}
+
+#[test]
 fn a_database_whose_name_has_the_checkouts_number_is_not_dropped() -> Result<()> {
     let shop = Stocked::new(Vec::new())?;
     shop.grant()?;

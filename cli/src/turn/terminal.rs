@@ -7,26 +7,50 @@ use crate::interrupt::Interrupt;
 use crate::invocation::Invocation;
 use crate::local_node::LocalNode;
 use crate::output::printable;
+use crate::project::path_dependents;
 use aiex_client::Client;
-use aiex_executor::{Asking, Frontend, Notice, PersonInput};
+use aiex_contract::Event;
+use aiex_executor::{Asking, Frontend, Notice, PersonInput, Progress};
+use aiex_tool_calls::Refactor;
+use std::path::{Path, PathBuf};
 
 pub(super) struct TerminalFrontend<'a> {
     pub(super) view: View<'a>,
     pub(super) questioner: Questioner<'a>,
     interrupt: Interrupt,
+    home: Option<&'a Path>,
+    /// The project's root, until the projects beside it have been checked.
+    unchecked_root: Option<PathBuf>,
     /// Set when the cluster is the private node.
     local: Option<LocalNode>,
 }
 
 impl<'a> TerminalFrontend<'a> {
-    pub(super) fn new(invocation: &'a Invocation, local: Option<LocalNode>) -> Self {
+    pub(super) fn new(invocation: &'a Invocation, root: PathBuf, local: Option<LocalNode>) -> Self {
         let mut view = View::new(&invocation.output);
         view.is_in_chat = invocation.mode.is_some();
         Self {
             view,
             questioner: Questioner::new(invocation),
             interrupt: invocation.interrupt.clone(),
+            home: invocation.environment.home.as_deref(),
+            unchecked_root: Some(root),
             local,
+        }
+    }
+
+    /// After a model's refactoring that follows callers. Only the user is told: nothing of other projects is sent.
+    fn warn_of_dependents(&mut self, event: &Event, progress: &Progress) {
+        if let Event::ToolCallFinished {
+            call_id, changes, ..
+        } = event
+            && !changes.is_empty()
+            && let Some(call) = progress.call(call_id)
+            && let Some(refactoring) = Refactor::of_call(&call.name, &call.arguments)
+            && refactoring.description().operands.reach_callers()
+            && let Some(root) = self.unchecked_root.take()
+        {
+            path_dependents::warn_of_dependents(&root, self.home, self.view.output);
         }
     }
 }
@@ -39,8 +63,14 @@ impl Frontend for TerminalFrontend<'_> {
         match notice {
             Notice::Waiting => view.waiting(),
             Notice::Recorded(recorded, payload) => view.recorded(recorded, payload)?,
-            Notice::Event(event, progress) => view.event(event, progress)?,
-            Notice::OfSubtask(event, progress) => view.of_subtask(event, progress),
+            Notice::Event(event, progress) => {
+                view.event(event, progress)?;
+                self.warn_of_dependents(event, progress);
+            }
+            Notice::OfSubtask(event, progress) => {
+                view.of_subtask(event, progress);
+                self.warn_of_dependents(event, progress);
+            }
             Notice::Delta(delta) => view.delta(delta)?,
             Notice::AnswerRestarted { turn } => view.answer_restarted(turn)?,
             Notice::Attached { node_id, again } => view.attached(node_id, again)?,

@@ -5,6 +5,9 @@
 /// Evaluated before Mix starts; loads [`SCRIPT`].
 pub const BOOT: &str = include_str!("project_vm/boot.exs");
 
+/// How `project_vm/test_database.exs` ends a run. The verdict names the cause and what to do about it.
+pub const NO_DATABASE: &str = "** (Mix) No database server of the project can be reached";
+
 /// Needs nothing but what ships with Elixir 1.14 and later.
 pub const SCRIPT: &str = concat!(
     include_str!("project_vm/claim.exs"),

@@ -127,6 +127,29 @@ fn a_changed_application_that_was_broken_before_is_not_checked_beside_a_sound_on
 }
 
 #[test]
+fn only_a_fixture_may_stay_broken_beside_a_sound_project() {
+    const BROKEN: &str = "defmodule B do\n  def run, do: nope(1)\nend\n";
+    for (directory, has_tests, is_fixture) in [
+        ("a/test/fixtures/b", false, true),
+        ("a/test/end_to_end", true, false),
+        ("a/tools/test/b", false, false),
+    ] {
+        let project = Project::bare();
+        put_application_a(&project, "a", "");
+        let module = format!("{directory}/lib/b.ex");
+        project.put(&format!("{directory}/mix.exs"), &mixfile("b", "", ""));
+        project.put(&module, BROKEN);
+        if has_tests {
+            let helper = format!("{directory}/test/test_helper.exs");
+            project.put(&helper, "ExUnit.start()\n");
+        }
+        let outcome = project.run("edit_file", edit(&module, "nope(1)", "nope(2)"));
+        let is_checked = outcome.verdict.as_ref().unwrap().obstacle().is_none();
+        assert_eq!(is_checked, is_fixture, "{directory}: {}", outcome.output);
+    }
+}
+
+#[test]
 fn a_neighbour_that_was_broken_before_is_left_out_and_named() {
     let project = umbrella("defmodule B do\n  def run(n), do: A.twice(n)\nend\n");
     project.put(

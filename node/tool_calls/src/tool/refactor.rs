@@ -18,6 +18,12 @@ pub struct Refactor {
 }
 
 impl Refactor {
+    /// The refactoring of a call; `None` for any other tool.
+    pub fn of_call(name: &str, arguments: &str) -> Option<Refactoring> {
+        let read = (name == Self::TOOL).then(|| Self::read(arguments).ok());
+        Some(read??.operation)
+    }
+
     /// True when it may delete a file by moving it.
     pub fn may_move_files(&self) -> bool {
         self.operation == Refactoring::RenameModule

@@ -9,11 +9,13 @@ GIT_INDEX_FILE=$index git ls-files -z >"$scratch/paths" || exit 90
 if tr '\n\0' ' \n' <"$scratch/paths" | grep -qaiE '^/|(^|[/\\])(\.\.|\.git[. ]*|git~1)([/\\:]|$)'; then exit 90; fi
 
 if cmp -s "$new" "$old"; then exit 0; fi
-settings() { git config --file "$1" --no-includes --list | sort; }
+# A line each, with a tab after the key: a branch's name can have `=`, but no tab.
+tab=$(printf '\t')
+settings() { git config --file "$1" --no-includes --list --null | tr '\n\0' '\t\n' | sort; }
 settings "$old" >"$scratch/old"
 settings "$new" >"$scratch/new"
-upstream='^branch\.[^=]+\.(remote|merge)=.'
-comm -23 "$scratch/old" "$scratch/new" | grep -E "$upstream" | while IFS='=' read -r key _; do
+upstream="^branch\\.[^$tab]+\\.(remote|merge)${tab}[^$tab]+\$"
+comm -23 "$scratch/old" "$scratch/new" | grep -E "$upstream" | while IFS=$tab read -r key _; do
   git config --local --unset-all "$key" || true
 done
 is_valid() { # key, value
@@ -22,7 +24,7 @@ is_valid() { # key, value
   *) git check-ref-format "refs/heads/$2" ;;
   esac
 }
-comm -13 "$scratch/old" "$scratch/new" | grep -E "$upstream" | while IFS='=' read -r key value; do
+comm -13 "$scratch/old" "$scratch/new" | grep -E "$upstream" | while IFS=$tab read -r key value; do
   if is_valid "$key" "$value"; then git config --local -- "$key" "$value"; else echo "$key"; fi
 done >"$scratch/refused"
-comm -13 "$scratch/old" "$scratch/new" | grep -vE "$upstream" | cut -d= -f1 >>"$scratch/refused"
+comm -13 "$scratch/old" "$scratch/new" | grep -vE "$upstream" | cut -f1 >>"$scratch/refused"

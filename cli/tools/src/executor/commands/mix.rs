@@ -25,7 +25,7 @@ use crate::{
 };
 use aiex_verification::{
     output_sanitizing::clip,
-    project_vm::{PROGRESS, REDIRECTION, Verb, VmStatus},
+    project_vm::{NO_DATABASE, PROGRESS, REDIRECTION, Verb, VmStatus},
     suite_request::SuiteRequest,
 };
 
@@ -342,7 +342,10 @@ impl Executor {
                 (self.progress)(said);
             }
         };
-        let echo = |text: &str| self.echo.iter().for_each(|echo| (echo.0)(text));
+        let echo = |text: &str| match &self.echo {
+            Some(echo) if !text.starts_with(NO_DATABASE) => (echo.0)(text),
+            _ => {}
+        };
         let before = self.project_masks()?;
         let bytes = request.verb.request(&request.fields);
         let Some(mut reply) =

@@ -105,7 +105,7 @@ fn a_day_of_local_git_ends_as_with_the_persons_own() {
 #[test]
 fn a_branch_of_any_name_gets_its_upstream() {
     let project = with_origin(repository());
-    for name in ["fix/#12", "größe"] {
+    for name in ["fix/#12", "größe", "limit=3"] {
         own_git(&project, &format!("push origin main:{name}"));
         let outcome = inside(&project, &format!("git switch '{name}'"));
         assert!(!outcome.output.contains("discarded"), "{outcome:?}");

@@ -26,6 +26,8 @@ pub(super) struct AffectedProject {
     pub(super) project: WorkspacePath,
     /// Has a changed file itself.
     pub(super) is_changed: bool,
+    /// Has a changed file and is no fixture, or has a changed fixture.
+    pub(super) answers_for_change: bool,
 }
 
 impl Build {
@@ -68,6 +70,11 @@ impl Verifier<'_> {
                 .extract_if(.., may_read_one)
                 .chain(changed.iter().cloned()),
         );
+        let answering = BTreeSet::from_iter(
+            changed
+                .iter()
+                .map(|project| self.user_of_fixture(project).unwrap_or(project.clone())),
+        );
         let mut builds: BTreeMap<WorkspacePath, Vec<AffectedProject>> = BTreeMap::new();
         while let Some(project) = waiting.pop() {
             let owner = self.tools.owner(&project);
@@ -81,6 +88,7 @@ impl Verifier<'_> {
             }));
             builds.entry(owner).or_default().push(AffectedProject {
                 is_changed: changed.contains(&project),
+                answers_for_change: answering.contains(&project),
                 project,
             });
         }
@@ -97,6 +105,15 @@ impl Verifier<'_> {
         }));
         builds.sort_by_key(|build| !build.members.iter().any(|it| it.is_changed));
         builds
+    }
+
+    /// The project whose `test` directory holds this one; `None` also when this one has tests of its own.
+    fn user_of_fixture(&self, project: &WorkspacePath) -> Option<WorkspacePath> {
+        let outer = self.tools.mix_project(&project.split_last()?.0)?;
+        let has_tests = self.files.keys().any(|path| {
+            path.ends_with("test_helper.exs") && Path::new(path).starts_with(project.as_str())
+        });
+        (project.is_beneath(&outer.child("test")) && !has_tests).then_some(outer)
     }
 
     /// The projects beside these builds of which no map says what their tests read.

@@ -121,10 +121,9 @@ impl Verifier<'_> {
     }
 
     /// Without it, other projects that compile would pass a change that nothing has looked at. A refactoring was checked
-    /// against the files that do compile, and a fixture is judged by the tests around it.
+    /// against the files that do compile.
     fn must_compile(&self, member: &AffectedProject) -> bool {
-        let is_fixture = member.project.as_str().split('/').any(|it| it == "test");
-        member.is_changed && !is_fixture && self.purpose() != VerdictPurpose::Refactoring
+        member.answers_for_change && self.purpose() != VerdictPurpose::Refactoring
     }
 
     /// Leaves out a dependent project that nobody works with in this checkout.
@@ -202,6 +201,11 @@ impl Verifier<'_> {
                         .all(|before| before.is_ok())
                     {
                         return Err(Stopped::Failed(text));
+                    }
+                    if self.must_compile(&member) {
+                        unchecked.get_or_insert_with(|| {
+                            format!("{} did not compile before, either", member.project)
+                        });
                     }
                     "it does not compile without the change either".to_owned()
                 }
