@@ -212,7 +212,7 @@ test-workers: ## a worker killed at each of 20 steps, 200 edits on seeds, 10,000
 	AIEX_ROUNDS=2000 $(SOAK) random_checkouts
 
 test-simulation: ## 2,000 seeds of the simulations of Raft, placement and quotas
-	AIEX_ROUNDS=2000 $(SOAK) --filterset 'binary(simulation) | package(aiex-placement) | package(aiex-quota)'
+	@AIEX_ROUNDS=2000 AIEX_SEED=$(or $(SEED),1) tests/suite simulation
 
 test-random: ## 10,000 each of damaged requests, generated requests under a budget, and refactorings
 	AIEX_ROUNDS=10000 $(SOAK) damaged_bodies random_refactorings_parse
