@@ -52,7 +52,7 @@ pub struct Assignment {
 /// Proposes a placement of shards `0..shard_count` on `nodes`.
 ///
 /// Walks the ring from each shard, keeping zones apart where there are three or more, and every node below 1.1 times
-/// the average; where both cannot hold, the zone rule gives way first, then the cap.
+/// the average; where both cannot hold, the cap gives way, so that the loss of a zone leaves a quorum.
 pub fn assign_shards_v1(nodes: &[NodeView], shard_count: u16) -> Vec<Assignment> {
     assign_replicas(nodes, shard_count, REPLICAS)
 }
@@ -124,7 +124,7 @@ fn caps(
         .collect()
 }
 
-/// Takes replicas along `walk`, relaxing the zone rule first and the cap second.
+/// Takes replicas along `walk`, relaxing the cap before a zone would get a majority.
 fn choose(
     walk: &[NodeId],
     eligible: &BTreeMap<NodeId, &NodeView>,
@@ -137,7 +137,7 @@ fn choose(
     // replicas in one zone, and whether the cap holds
     let by_zone: &[(usize, bool)] = match count {
         _ if !spread_zones => &[],
-        ..=REPLICAS => &[(1, true)],
+        ..=REPLICAS => &[(1, true), (1, false)],
         _ => &[(1, true), (2, true), (2, false)],
     };
     for &(in_zone_max, mind_cap) in by_zone.iter().chain(&[(count, true), (count, false)]) {

@@ -136,11 +136,12 @@ proptest! {
 }
 
 #[test]
-fn five_replicas_outlast_any_zone() {
-    for size in 5..12 {
+fn every_shard_outlasts_any_zone() {
+    let sizes = |count| (count as u64..12).map(move |size| (count, size));
+    for (count, size) in REPLICA_COUNTS.into_iter().flat_map(sizes) {
         let nodes = cluster(size, 3);
-        for assignment in assign_replicas(&nodes, 32, 5) {
-            assert_eq!(assignment.replicas.len(), 5);
+        for assignment in assign_replicas(&nodes, 32, count) {
+            assert_eq!(assignment.replicas.len(), count);
             for lost in &nodes {
                 let is_elsewhere = |id| {
                     nodes
