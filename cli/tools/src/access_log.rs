@@ -35,7 +35,21 @@ impl AccessLog {
             Error::Restricted { path, .. } => path,
             _ => path,
         };
-        self.push(operation, path, decision, error.to_string(), 0);
+        let reason = match error {
+            // These may quote a file or a program's output, which the audit log must not get.
+            Error::Call(_)
+            | Error::Git { .. }
+            | Error::Analysis { .. }
+            | Error::Uncommitted { .. }
+            | Error::Unfetched { .. }
+            | Error::Blocked { .. }
+                if decision == "allowed" =>
+            {
+                "it failed; see the call's output".to_owned()
+            }
+            _ => error.to_string(),
+        };
+        self.push(operation, path, decision, reason, 0);
     }
 
     /// Takes over what was recorded while a command ran.

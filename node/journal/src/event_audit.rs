@@ -174,7 +174,8 @@ fn accessed(access: &FileAccess) -> Value {
     let reason = match (&*access.operation, &*access.decision) {
         // it quotes the command
         ("execute", "denied") => "see the session's event",
-        _ => &access.reason,
+        // clients before 0.5.0 quote the file in the later lines about a failed edit
+        _ => access.reason.lines().next().unwrap_or_default(),
     };
     json!({"operation": access.operation, "path": target(access), "decision": access.decision, "reason": reason, "bytes": access.size_bytes})
 }
@@ -214,6 +215,18 @@ fn listed(call_id: &str, files: impl Iterator<Item = Value>) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_failed_edit_brings_no_line_of_its_file() {
+        let access = FileAccess {
+            operation: "write".into(),
+            path: "a.ex".into(),
+            decision: "allowed".into(),
+            reason: "the edit was not found.\n  file: price = 4711".into(),
+            size_bytes: 0,
+        };
+        assert_eq!(accessed(&access)["reason"], "the edit was not found.");
+    }
 
     #[test]
     fn an_imported_document_chooses_neither_author_nor_time() {
