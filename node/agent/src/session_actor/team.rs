@@ -138,7 +138,11 @@ impl SessionActor {
     /// What the aggregate cannot know: the cluster's roles, and which model listens.
     fn check_possible(&self, change: &SessionChange) -> Result<(), Error> {
         let subjects = match change {
-            SessionChange::Share { with, .. } => std::slice::from_ref(with),
+            SessionChange::Share { with, role } => match (with.as_str(), role) {
+                ("role:viewer", None | Some(SessionRole::Watch)) => &[],
+                _ if with.starts_with("role:") => std::slice::from_ref(with),
+                _ => &[],
+            },
             SessionChange::RequestApproval { from, .. } => from,
             SessionChange::Steer { .. }
                 if self

@@ -122,6 +122,26 @@ impl Team {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_team_gets_and_loses_access_and_viewers_may_only_watch() {
+    let team = Team::of(migrating()).await;
+    for (with, role, expected) in [
+        ("team:pay", Some(Approve), Ok(())),
+        ("team:pay", None, Ok(())),
+        ("role:viewer", Some(Watch), Ok(())),
+        (
+            "role:viewer",
+            Some(Approve),
+            Err(ErrorCode::InvalidArgument),
+        ),
+        ("role:laed", Some(Watch), Err(ErrorCode::InvalidArgument)),
+    ] {
+        let with = with.to_owned();
+        let change = SessionChange::Share { with, role };
+        assert_eq!(team.change("ana", change).await, expected, "{role:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_colleague_is_asked_with_the_plan_and_a_new_plan_needs_both_again() {
     let team = Team::of(guarded()).await;
     let tools = ExecutorInfo {

@@ -304,8 +304,8 @@ fn check_subject(subject: &str) -> Result<(), Rejection> {
     match subject.split_once(':') {
         Some(("user" | "role" | "team", name)) if !name.is_empty() => check_name("name", name),
         _ => Err(Rejection::invalid(
-            format!("{subject:?} is not a user or a role"),
-            "write user:NAME or role:NAME",
+            format!("{subject:?} is not a user, a team or a role"),
+            "write user:NAME, team:NAME or role:NAME",
         )),
     }
 }
