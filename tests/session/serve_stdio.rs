@@ -178,6 +178,20 @@ fn a_change_waits_for_the_answer_of_the_client() -> Result<()> {
 }
 
 #[test]
+fn a_question_that_is_open_after_stdin_gets_a_no() -> Result<()> {
+    let world = World::shop()?;
+    let before = world.files()?;
+    let mut served = Served::start(&world)?;
+    served.say(0, "hello", &json!({"questions": true}))?;
+    served.say(1, "create_module", &json!({"name": "Shop.Tax"}))?;
+    served.question()?;
+    served.stdin = None;
+    ensure!(wait_for_exit(&mut served.child, END_LIMIT)? == Some(0));
+    ensure!(served.last(1)?["exit_code"] == 5 && world.files()? == before);
+    Ok(())
+}
+
+#[test]
 fn a_request_is_cancelled_by_its_client_and_by_its_death() -> Result<()> {
     let slow = || {
         let mut step = Step::text("It took a while.");

@@ -14,7 +14,7 @@ use std::path::Path;
 
 /// Largest document.
 const DOCUMENT_BYTES_MAX: u64 = 256 << 20;
-/// Bytes after which a chunk ends, at the end of its line.
+/// The node joins the chunks, so they may end within a line.
 const CHUNK_BYTES: usize = 256 << 10;
 
 pub(super) fn run(invocation: &Invocation, args: &ImportSession) -> Result<Exit, Error> {
@@ -25,7 +25,9 @@ pub(super) fn run(invocation: &Invocation, args: &ImportSession) -> Result<Exit,
         let file = File::open(&path).map_err(|error| Error::file("read", &args.file, &error))?;
         read(file, &args.file)?
     };
-    let chunks = chunks(&document);
+    let chunks = Vec::from_iter(document.chunks(CHUNK_BYTES).map(|part| DocumentChunk {
+        data: document.slice_ref(part),
+    }));
     let summary = invocation.call(async |client| Ok(client.import(chunks).await?))?;
     invocation
         .output
@@ -59,49 +61,4 @@ fn read(source: impl Read, shown: &Path) -> Result<Bytes, Error> {
         ));
     }
     Ok(document.into())
-}
-
-/// Splits at ends of lines; nothing is copied.
-fn chunks(document: &Bytes) -> Vec<DocumentChunk> {
-    let mut chunks = Vec::new();
-    let mut start = 0;
-    for (place, _) in document
-        .iter()
-        .enumerate()
-        .filter(|(_, byte)| **byte == b'\n')
-    {
-        if place + 1 - start >= CHUNK_BYTES {
-            chunks.push(DocumentChunk {
-                data: document.slice(start..=place),
-            });
-            start = place + 1;
-        }
-    }
-    if start < document.len() {
-        chunks.push(DocumentChunk {
-            data: document.slice(start..),
-        });
-    }
-    chunks
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn chunks_are_whole_lines_and_lose_nothing() {
-        let line = format!("{}\n", "x".repeat(1_000));
-        let document = Bytes::from(format!("{}no newline at the end", line.repeat(1_000)));
-        let chunks = chunks(&document);
-        assert!(chunks.len() > 2);
-        let (last, whole) = chunks.split_last().expect("chunks");
-        assert!(whole.iter().all(|chunk| chunk.data.ends_with(b"\n")));
-        assert!(last.data.ends_with(b"end"));
-        let joined: Vec<u8> = chunks
-            .iter()
-            .flat_map(|chunk| chunk.data.to_vec())
-            .collect();
-        assert_eq!(joined, document);
-    }
 }

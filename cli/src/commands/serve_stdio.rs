@@ -35,6 +35,10 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
     };
     let mut server = Server::new(invocation, Arc::new(line_out));
     server.serve(std::io::stdin().lock())?;
+    // A client that is gone has refused nothing: its requests are cancelled.
+    if !client_is_gone() {
+        server.requests.in_flight.end_answers();
+    }
     server.requests.in_flight.finish(client_is_gone);
     Ok(Exit::Done)
 }

@@ -106,6 +106,13 @@ impl InFlight {
         line.is_some_and(|line| line.answers.send(answer).is_ok())
     }
 
+    /// No more answers will come: open and later questions get a no.
+    pub(crate) fn end_answers(&self) {
+        for line in self.state().lines.values_mut() {
+            line.answers = channel().0;
+        }
+    }
+
     /// Waits for the requests that run. Once `is_hurried`, they are cancelled and get a little time to end.
     pub(crate) fn finish(&self, is_hurried: impl Fn() -> bool) {
         let mut deadline = None;
