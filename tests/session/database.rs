@@ -226,6 +226,26 @@ fn a_changed_migration_runs_again_and_the_last_verdict_is_confirmed() -> Result<
 }
 
 #[test]
+fn a_repo_without_migrations_gets_a_copy_of_its_database() -> Result<()> {
+    let shop = Stocked::new(Vec::new())?;
+    shop.grant()?;
+    shop.postgres.query("postgres", "create database legacy")?;
+    shop.postgres.query("legacy", "create table old ()")?;
+    let repo = shop.world.read("lib/shop/repo.ex")?;
+    let legacy = repo.replace("Shop.Repo", "Shop.Legacy");
+    shop.world.write("lib/shop/legacy.ex", legacy)?;
+    let port = shop.postgres.port;
+    let configured = format!(
+        "import Config\n\nconfig :shop, Shop.Legacy, hostname: \"localhost\", port: {port}, database: \"legacy\""
+    );
+    shop.replace("config/config.exs", "import Config", &configured)?;
+    let test = "defmodule OldTest do\n  use ExUnit.Case\n\n  test \"drops\" do\n    Shop.Legacy.query!(\"drop table old\")\n  end\nend\n";
+    shop.world.write("test/old_test.exs", test)?;
+    shop.check(&["verify", "changes", "test/old_test.exs"], 0, "tests ✓")?;
+    shop.postgres.query("legacy", "select from old").map(drop)
+}
+
+#[test]
 fn a_missing_grant_is_told_without_an_error_of_mix() -> Result<()> {
     let shop = Stocked::new(Vec::new())?;
     let ran = shop.run(&["verify", "changes", "test/stock_test.exs"])?;

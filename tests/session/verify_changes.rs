@@ -104,6 +104,26 @@ fn ctrl_c_ends_a_watch_without_an_error() -> Result<()> {
 
 /// If the product looked elsewhere, every test that verifies would only get slower.
 #[test]
+fn a_whole_run_names_a_nested_project_and_how_to_run_it() -> Result<()> {
+    let world = World::shop()?;
+    let mix = "defmodule Tool.MixProject do\n  use Mix.Project\n  def project, do: [app: :tool, version: \"0.1.0\"]\nend\n";
+    let red = "defmodule ToolTest do\n  use ExUnit.Case\n  test \"is red\", do: flunk()\nend\n";
+    world.write("tool/mix.exs", mix)?;
+    world.write("tool/test/test_helper.exs", "ExUnit.start()\n")?;
+    world.write("tool/test/tool_test.exs", red)?;
+    let world = world.with_git()?;
+    let whole = world.run(&["verify", "changes", "--all"])?;
+    whole.expect(0)?;
+    check_has(
+        &whole.transcript(),
+        &["nested projects that did not run", "tool"],
+    )?;
+    let nested = world.run(&["verify", "changes", "tool/test"])?;
+    nested.expect(6)?;
+    check_has(&nested.transcript(), &["is red"])
+}
+
+#[test]
 fn the_scripts_that_the_fixture_compiled_are_the_ones_that_run() -> Result<()> {
     let world = World::shop()?.with_git()?;
     world.write("test/order_test.exs", TEST)?;

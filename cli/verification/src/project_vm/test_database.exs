@@ -58,8 +58,23 @@ defmodule Aiex.TestDatabase do
            (Enum.any?(silent, &managed?/1) and not Enum.any?(answering, on_server?)),
          do: Mix.raise("No database server of the project can be reached from the sandbox")
 
-      if own, do: Enum.each(managed, &set_up(&1, names[&1], task, aliases))
+      if own do
+        Enum.each(managed, &set_up(&1, names[&1], task, aliases))
+        made = for repo <- managed, do: repo.config()[:database]
+
+        for {_app, repo} <- answering,
+            repo.config()[:database] not in [names[repo] | made],
+            repo.__adapter__() == Ecto.Adapters.Postgres,
+            do: copy_unmanaged(repo, names[repo])
+      end
     end
+  end
+
+  # No migration makes the database of a repo that is not in `:ecto_repos`.
+  defp copy_unmanaged(repo, original) do
+    drop_if_unknown(repo)
+    {adapter, config} = storage(repo)
+    adapter.storage_status(config) == :down and copied?(repo, original)
   end
 
   defp set_up(repo, original, task, aliases) do
@@ -83,11 +98,14 @@ defmodule Aiex.TestDatabase do
   defp rename(app, repo, own) do
     with name when is_binary(name) <- repo.config()[:database],
          false <- name == ":memory:" or own?(Path.basename(name), own) do
-      if @ports[repo.__adapter__()],
+      if on_server?(repo),
         do: point(app, repo, "#{String.slice(name, 0, @name_length_max)}_aiex#{own}"),
         else: point(app, repo, "aiex#{own}.#{Path.basename(name)}")
     end
   end
+
+  defp on_server?(repo),
+    do: is_map_key(@ports, repo.__adapter__()) or repo.config()[:hostname] not in [nil, ""]
 
   # The number may also be in the developer's own name, as in `shop_test_2024`, which must never be dropped.
   defp own?(name, own) do
@@ -117,7 +135,7 @@ defmodule Aiex.TestDatabase do
 
   # Gives a repo another database; one that is a file lies in the build directory.
   def point(app, repo, name) do
-    new = if @ports[repo.__adapter__()], do: name, else: Path.join(Mix.Project.build_path(), name)
+    new = if on_server?(repo), do: name, else: Path.join(Mix.Project.build_path(), name)
     config = app |> Application.fetch_env!(repo) |> Keyword.put(:database, new)
     url = is_binary(config[:url]) && to_string(%{URI.parse(config[:url]) | path: "/" <> new})
 

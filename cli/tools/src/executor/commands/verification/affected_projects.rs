@@ -10,7 +10,7 @@ use std::{
 use aiex_verification::{inputs::Input, test_map::TestMap};
 
 use super::verifier::Verifier;
-use crate::{mixfile, path::WorkspacePath};
+use crate::{VerdictPurpose, mixfile, path::WorkspacePath};
 
 /// What one run of the compiler covers: a project, or an umbrella.
 pub(super) struct Build {
@@ -116,22 +116,40 @@ impl Verifier<'_> {
         (project.is_beneath(&outer.child("test")) && !has_tests).then_some(outer)
     }
 
-    /// The projects beside these builds of which no map says what their tests read.
-    pub(super) fn unmapped_beside(&self, builds: &[Build]) -> Vec<String> {
+    /// The projects and umbrellas that have tests.
+    fn suites(&self) -> BTreeSet<WorkspacePath> {
         let helpers = self
             .files
             .keys()
             .filter(|path| path.ends_with("test/test_helper.exs"));
         let projects =
             helpers.filter_map(|path| self.tools.mix_project(&WorkspacePath::parse(path).ok()?));
-        let owners = BTreeSet::from_iter(projects.map(|project| self.tools.owner(&project)));
+        projects.map(|project| self.tools.owner(&project)).collect()
+    }
+
+    /// The projects with tests that a whole run leaves out, as `mix test` does: those within another one.
+    pub(super) fn nested_in(&self, builds: &[Build]) -> Vec<String> {
+        if self.purpose() != VerdictPurpose::WholeSuite || !self.requested.tests.paths.is_empty() {
+            return Vec::new();
+        }
+        let is_left_out =
+            |project: &&WorkspacePath| builds.iter().all(|build| build.directory != **project);
+        self.suites()
+            .iter()
+            .filter(is_left_out)
+            .map(ToString::to_string)
+            .collect()
+    }
+
+    /// The projects beside these builds of which no map says what their tests read.
+    pub(super) fn unmapped_beside(&self, builds: &[Build]) -> Vec<String> {
         let is_unknown = |project: &&WorkspacePath| {
             !builds
                 .iter()
                 .any(|build| project.is_beneath(&build.directory))
                 && !self.map_file(project).exists()
         };
-        owners
+        self.suites()
             .iter()
             .filter(is_unknown)
             .map(ToString::to_string)

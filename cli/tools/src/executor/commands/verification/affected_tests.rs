@@ -92,7 +92,7 @@ impl Verifier<'_> {
                 changed_functions(&self.changes, &suite.now, &suite.map.used(&suite.now))
             }));
         }
-        Ok(summary.holds(&self.unmapped_beside(builds)))
+        Ok(summary.holds(&self.unmapped_beside(builds), &self.nested_in(builds)))
     }
 
     /// Where the answer depends on the tests that the map left out, those run and are counted.

@@ -236,7 +236,7 @@ impl TestsSummary {
         self.concluded(StepStatus::Failed, &told)
     }
 
-    pub(super) fn holds(mut self, unmapped: &[String]) -> VerdictStep {
+    pub(super) fn holds(mut self, unmapped: &[String], nested: &[String]) -> VerdictStep {
         let mut parts = Vec::new();
         for project in self.projects.iter().filter(|it| it.files.total > 0) {
             let TestFiles {
@@ -279,6 +279,10 @@ impl TestsSummary {
         told.extend(red_tests::listed(
             "projects that did not run and have no test map; `aiex verify changes --all` runs them",
             unmapped,
+        ));
+        told.extend(red_tests::listed(
+            "nested projects that did not run; name their `test` directories to run them",
+            nested,
         ));
         told.extend(self.withheld_line());
         let has_passed = self
