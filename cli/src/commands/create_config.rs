@@ -2,6 +2,7 @@
 //! question at a terminal offers the same, once.
 
 mod found_models;
+mod ollama;
 mod provider_access;
 mod sdk_variables;
 mod trial_call;

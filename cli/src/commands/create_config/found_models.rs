@@ -1,19 +1,10 @@
 //! Models that this machine can use without more settings: by well-known variables, and at a running Ollama.
 
 use super::provider_access::ProviderAccess;
-use super::sdk_variables;
+use super::{ollama, sdk_variables};
 use aiex_contract::{KNOWN_MODELS, ModelName};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{Read as _, Write as _};
-use std::net::{TcpStream, ToSocketAddrs as _};
-use std::time::Duration;
-
-const OLLAMA_LIMIT: Duration = Duration::from_secs(1);
-const OLLAMA_BYTES_MAX: u64 = 1 << 20;
-const OLLAMA_MODELS_MAX: usize = 8;
-/// Models with fewer billions of parameters get few tools, and the aids for small models.
-const SMALL_BILLIONS: f64 = 10.0;
 
 const OFFERED_MAX: usize = 6;
 /// Words of models that do not write code.
@@ -64,14 +55,11 @@ pub(super) fn find(variables: &BTreeMap<String, String>, wanted: Option<&str>) -
                 is_small: false,
             })
         });
-    let host = variables
-        .get("OLLAMA_HOST")
-        .map(|host| host.trim())
-        .filter(|host| !host.is_empty());
+    let host = variables.get("OLLAMA_HOST").map_or("", String::as_str);
     // a route has one name
     let mut names = BTreeSet::new();
     by_key
-        .chain(ollama(host.unwrap_or("127.0.0.1")))
+        .chain(ollama(host))
         .filter(|found| names.insert(found.model.clone()))
         .collect()
 }
@@ -171,86 +159,27 @@ pub(super) fn tables(found: &[FoundModel]) -> String {
     tables
 }
 
-/// The newest chat models of the server at `host`.
+/// The newest chat models of the server that `OLLAMA_HOST` names.
 fn ollama(host: &str) -> Vec<FoundModel> {
-    let host = host
-        .trim_start_matches("http://")
-        .trim_end_matches('/')
-        .replace("0.0.0.0", "127.0.0.1");
-    let has_port = host
-        .rsplit_once(':')
-        .is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-    let host = if has_port {
-        host
-    } else {
-        format!("{host}:11434")
-    };
-    let tags = ask_ollama(&host, "GET /api/tags", "").unwrap_or_default();
-    let models = tags["models"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(|tag| {
-            let name = tag["name"].as_str()?;
-            let shown = ask_ollama(
-                &host,
-                "POST /api/show",
-                &serde_json::json!({"model": name}).to_string(),
-            )
-            .unwrap_or_default();
-            let chats = shown["capabilities"]
-                .as_array()
-                .map_or(!name.contains("embed"), |it| {
-                    it.contains(&"completion".into())
-                });
-            let size = tag["details"]["parameter_size"]
-                .as_str()
-                .unwrap_or_default();
-            chats.then(|| FoundModel {
-                provider: "ollama",
-                dialect: "ollama",
-                key_variable: None,
-                key_header: None,
-                has_list_prices: false,
-                headers: Vec::new(),
-                base_url: format!("http://{host}"),
-                model: name.to_owned(),
-                is_small: size.ends_with('M')
-                    || size
-                        .trim_end_matches('B')
-                        .parse()
-                        .is_ok_and(|it: f64| it < SMALL_BILLIONS),
-            })
-        });
-    models.take(OLLAMA_MODELS_MAX).collect()
-}
-
-fn ask_ollama(host: &str, request: &str, body: &str) -> Option<Value> {
-    let mut addresses = host.to_socket_addrs().ok()?;
-    let mut server = addresses.find_map(|it| TcpStream::connect_timeout(&it, OLLAMA_LIMIT).ok())?;
-    server.set_read_timeout(Some(OLLAMA_LIMIT)).ok()?;
-    // HTTP/1.0 has no chunks
-    server
-        .write_all(
-            format!(
-                "{request} HTTP/1.0\r\nHost: {host}\r\nContent-Length: {}\r\n\r\n{body}",
-                body.len()
-            )
-            .as_bytes(),
-        )
-        .ok()?;
-    let mut answer = String::new();
-    server
-        .take(OLLAMA_BYTES_MAX)
-        .read_to_string(&mut answer)
-        .ok()?;
-    serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()
+    let base_url = ollama::base_url(host);
+    let found = ollama::chat_models(&base_url).into_iter();
+    Vec::from_iter(found.map(|model| FoundModel {
+        provider: "ollama",
+        dialect: "ollama",
+        key_variable: None,
+        key_header: None,
+        has_list_prices: false,
+        headers: Vec::new(),
+        base_url: base_url.clone(),
+        model: model.name,
+        is_small: model.is_small,
+    }))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::io::{BufRead as _, BufReader};
+    use std::io::{BufRead as _, BufReader, Write as _};
 
     #[test]
     fn the_newest_of_what_a_provider_lists_is_offered() {
