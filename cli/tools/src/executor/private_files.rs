@@ -15,7 +15,7 @@ use crate::{
     walk::{WalkFilter, walk},
 };
 
-const SECRET_NAMES: &str = ".env .env.* *.env .envrc .envrc.* .netrc .npmrc .pgpass *.pem *.key *.p12 *.secret.exs secrets.* id_rsa id_ecdsa id_ed25519 credentials.json";
+const SECRET_NAMES: &str = ".env .env.* *.env .envrc .envrc.* .netrc .npmrc .pgpass *.pem *.key *.p12 *.secret.exs secrets.* id_rsa id_ecdsa id_ed25519 credentials.json hex.config";
 
 /// By its name alone.
 #[must_use]
