@@ -72,6 +72,12 @@ impl Group {
         self.membership.configs.iter().flatten().copied().collect()
     }
 
+    /// Who votes, or does again if the leader falls before the newest membership is committed.
+    pub(crate) fn possible_voters(&self) -> BTreeSet<NodeId> {
+        let before = self.uncommitted.iter().flat_map(|(it, _)| &it.configs);
+        before.flatten().copied().chain(self.voters()).collect()
+    }
+
     pub(crate) fn members(&self) -> BTreeSet<NodeId> {
         &self.voters() | &self.membership.learners
     }
@@ -104,7 +110,7 @@ impl Group {
     }
 
     pub(crate) fn is_caught_up(&self) -> bool {
-        self.voters()
+        self.possible_voters()
             .iter()
             .all(|node| self.has(*node) + MAX_LAG >= self.last)
     }

@@ -190,7 +190,9 @@ impl World {
     pub(crate) fn is_robust(&self) -> bool {
         let alive = self.alive();
         let is_robust = |group: &Group| {
-            group.is_caught_up() && group.fewest_voters() >= 3 && group.voters().is_subset(&alive)
+            group.is_caught_up()
+                && group.fewest_voters() >= 3
+                && group.possible_voters().is_subset(&alive)
         };
         self.groups().all(is_robust)
     }
