@@ -118,8 +118,9 @@ fn role() {
         "burst" => {
             let socket = UdpSocket::bind("0.0.0.0:0").unwrap();
             let to = SocketAddr::from((Switch::address(number()), PORT));
+            // Eight seconds of a slow link, so that packets wait even if this process is paused between them.
             for _ in 0..100 {
-                socket.send_to(b"x", to).unwrap();
+                socket.send_to(&[0; 1000], to).unwrap();
             }
         }
         other => panic!("no role {other}"),
