@@ -8,7 +8,7 @@ use super::{EngineRefusal, IndexedSources, counted};
 use aiex_analysis::measurement::application;
 use aiex_analysis::refactor::apply;
 use aiex_analysis::test_gen::{
-    Comparison, Today, agreed, compare, mark_for, probe_script, read_observations, recorded, trial,
+    Comparison, Today, agreed, compare, probe_script, read_observations, recorded, trial,
     updated_examples, updates,
 };
 use aiex_context::ProjectIndex;
@@ -51,7 +51,7 @@ pub(super) fn run(
     })?;
     let mut seen = read_observations(&report_of(&probed)?.printed);
     let all = extent == ALL;
-    let compared = compare(graph, &module, recorded.clone(), &seen);
+    let compared = compare(graph, &sources, &module, recorded.clone(), &seen);
     let mut caveat = String::new();
     if compared
         .iter()
@@ -68,7 +68,7 @@ pub(super) fn run(
         }
         seen = agreed(seen, &read_observations(&repeated.printed_elsewhere));
     }
-    let compared = compare(graph, &module, recorded, &seen);
+    let compared = compare(graph, &sources, &module, recorded, &seen);
     let report = report(&module, &compared, all, dry_run) + &caveat;
     let mut files = Vec::new();
     let mut diff = String::new();
@@ -108,16 +108,14 @@ fn updated_files(
     all: bool,
 ) -> Result<Vec<(String, String)>, EngineRefusal> {
     let mut files = Vec::new();
-    let mut compared = compared.to_vec();
     if let Some((_, file)) = index.graph().module(module) {
         let before = index.source(&file.path).unwrap_or_default();
-        let after = updated_examples(&before, module, &compared, all);
+        let after = updated_examples(&before, module, compared, all);
         if *after != *before {
-            mark_for(&mut compared, module, &file.path, &after);
             files.push((file.path.clone(), after));
         }
     }
-    for (path, splices) in updates(&compared, all) {
+    for (path, splices) in updates(compared, all) {
         let before = index.source(&path).unwrap_or_default();
         let after = apply(&before, &splices).ok_or_else(|| {
             EngineRefusal::new(format!("{path} changed after it was read"), "run it again")

@@ -7,6 +7,7 @@
 
 mod boundaries;
 mod candidate_arguments;
+mod code_marks;
 mod discovered_calls;
 mod effects;
 mod existing_calls;
@@ -42,9 +43,7 @@ pub use render::render;
 pub use scenarios::{DatabaseFunction, DatabasePlan, Scenario};
 pub use score::{Score, Share, judge, trim};
 pub use trial_filter::{Dropped, Filtered, TestResult, filter};
-pub use update_recorded_values::{
-    Comparison, Recorded, Today, compare, mark_for, recorded, trial, updates,
-};
+pub use update_recorded_values::{Comparison, Recorded, Today, compare, recorded, trial, updates};
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -2,12 +2,11 @@
 //!
 //! Made-up arguments can kill a mutant, but explain nothing: only those from the project become examples.
 
-use super::update_recorded_values::{code_mark, graph_of_file};
 use super::{Comparison, Origin, ProposedTest, TestBody, TestProposal, Today, render};
 use aiex_graph::CodeGraph;
 use aiex_syntax::chunk::{Chunk, ChunkKind, Doc, FunctionKind};
-use aiex_syntax::doctest;
 use aiex_syntax::source_provider::SourceText;
+use aiex_syntax::{argument_nodes, doctest, operand, parse, slice, string_value, walk};
 use std::collections::BTreeMap;
 
 /// Examples for one function.
@@ -51,10 +50,6 @@ pub fn new_doctests(
         extended.tests.insert(proposal.tests.len(), test);
     }
     let source = lines.join("\n") + "\n";
-    let after = graph_of_file(&file.path, &source);
-    for (function, mark) in &mut extended.marks {
-        *mark = code_mark(&after, &proposal.module, function).unwrap_or_else(|| mark.clone());
-    }
     (!functions.is_empty()).then(|| NewDoctests {
         path: file.path.clone(),
         source,
@@ -149,14 +144,12 @@ fn as_example(code: &str, module: &str) -> Option<String> {
 
 /// `None` for a `@doc` of a form that is left alone.
 fn insert(lines: &mut Vec<String>, chunk: &Chunk, examples: &[[String; 2]]) -> Option<()> {
-    let first = chunk.spans.first()?.start_line as usize - 1;
-    let below = |from: usize, lines: &[String], is: &dyn Fn(&str) -> bool| {
-        Some(from + lines.get(from..)?.iter().position(|it| is(it.trim()))?)
-    };
-    let at = below(first, lines, &|it| {
-        it.starts_with("@doc ") || chunk.doc == Doc::Missing && !it.starts_with('#')
+    let span = chunk.spans.first()?;
+    let at = (span.start_line as usize - 1..span.end_line as usize).find(|at| {
+        let line = lines.get(*at).map_or("", |it| it.trim());
+        line.starts_with("@doc ") || chunk.doc == Doc::Missing && !line.starts_with('#')
     })?;
-    let line = lines[at].trim_end().to_owned();
+    let line = lines.get(at)?.trim_end().to_owned();
     let indent = &line[..line.len() - line.trim_start().len()];
     let mut new = vec![format!("{indent}## Examples"), String::new()];
     for [call, value] in examples {
@@ -174,7 +167,7 @@ fn insert(lines: &mut Vec<String>, chunk: &Chunk, examples: &[[String; 2]]) -> O
         _ if chunk.doc == Doc::Missing && line.contains("defmodule") => return None,
         _ if chunk.doc == Doc::Missing => (at..at, vec![opens]),
         Some(value) if value.trim_start_matches(['~', 's', 'S']) == HEREDOC => {
-            let end = below(at + 1, lines, &|it| it == HEREDOC)?;
+            let end = last_line_of_literal(lines, at)?;
             let is_parted = lines[end - 1].trim().is_empty();
             if lines[at..end].iter().any(|it| it.contains("# Example")) {
                 return None;
@@ -182,6 +175,7 @@ fn insert(lines: &mut Vec<String>, chunk: &Chunk, examples: &[[String; 2]]) -> O
             (end..end + 1, Vec::from_iter((!is_parted).then(String::new)))
         }
         value => {
+            last_line_of_literal(lines, at).filter(|end| *end == at)?;
             let text = value?.strip_prefix('"')?.strip_suffix('"')?;
             (
                 at..at + 1,
@@ -191,6 +185,25 @@ fn insert(lines: &mut Vec<String>, chunk: &Chunk, examples: &[[String; 2]]) -> O
     };
     lines.splice(replaced, above.into_iter().chain(new).chain([closes]));
     Some(())
+}
+
+/// Where the `@doc` in line `at` ends, if its value is one string or sigil, and its lines hold nothing else.
+fn last_line_of_literal(lines: &[String], at: usize) -> Option<usize> {
+    let source = lines.join("\n");
+    let mut last = None;
+    walk(parse(&source).root(), |node| {
+        let (start, end) = (node.start_position().row, node.end_position().row);
+        if start == at
+            && let Some(doc) = operand(node)
+            && let [value] = argument_nodes(doc)[..]
+            && string_value(value, &source).is_some()
+            && lines[at..=end].join("\n").trim() == slice(node, &source)
+        {
+            last = Some(end);
+        }
+        (start..=end).contains(&at)
+    });
+    last
 }
 
 fn doctest_of(chunk: &Chunk) -> ProposedTest {
@@ -227,12 +240,16 @@ fn runs_all_doctests(graph: &CodeGraph, sources: &dyn SourceText, module: &str) 
 mod tests {
     use super::*;
 
-    fn documented(above: &str) -> Option<String> {
-        let text = format!("defmodule A do\n{above}  def one, do: 1\nend\n");
-        let file = aiex_reading::analyze_file("lib/a.ex", &text);
+    fn with_example(text: &str) -> Option<Vec<String>> {
+        let file = aiex_reading::analyze_file("lib/a.ex", text);
         let chunk = file.chunks.iter().find(|it| it.name == "one").unwrap();
         let mut lines = Vec::from_iter(text.lines().map(str::to_owned));
         insert(&mut lines, chunk, &[["A.one()", "1"].map(str::to_owned)])?;
+        Some(lines)
+    }
+
+    fn documented(above: &str) -> Option<String> {
+        let lines = with_example(&format!("defmodule A do\n{above}  def one, do: 1\nend\n"))?;
         Some(lines[1..lines.len() - 2].join("\n"))
     }
 
@@ -251,6 +268,22 @@ mod tests {
             format!("  @doc \"\"\"\n{example}\n{spec}")
         );
         assert_eq!(documented("  @doc ~S(One.)\n"), None);
+    }
+
+    #[test]
+    fn a_doc_that_is_more_than_a_literal_is_left_alone() {
+        for doc in [
+            r#"@doc "Gives " <> "one.""#,
+            r#"@doc "One." # not "two""#,
+            "@doc \"one\"\n  |> String.upcase()",
+            "@doc \"\"\"\n  One.\n  \"\"\" <> @more",
+            r#"@doc("One.")"#,
+        ] {
+            let text = format!(
+                "defmodule A do\n  {doc}\n  def one, do: 1\n\n  @doc \"\"\"\n  Two.\n  \"\"\"\n  def two, do: 2\nend\n"
+            );
+            assert_eq!(with_example(&text), None, "{doc}");
+        }
     }
 
     #[test]

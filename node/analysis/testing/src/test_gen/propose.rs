@@ -1,6 +1,7 @@
 //! From a module to proposed tests and candidate calls.
 
 use super::candidate_arguments::{Inputs, Signature};
+use super::code_marks::CodeMarks;
 use super::effects::{CallSafety, judge};
 use super::existing_calls::Finder;
 use super::properties_from_names::{Relation, relations};
@@ -8,7 +9,6 @@ use super::render::body;
 use super::scenarios::ScenarioPlanner;
 use super::seed_values::Vocabulary;
 use super::testable::{is_process_callback, is_testable};
-use super::update_recorded_values::code_mark;
 use super::{
     CandidateCall, Expect, MAX_FUNCTIONS, Origin, ProposedTest, Purpose, RANDOM_INPUTS, Skipped,
     TestBody, TestProposal, boundaries, first_calls, test_file_header,
@@ -91,8 +91,9 @@ pub fn propose(
     let mut proposal = proposer.proposal;
     proposal.words = texts(&proposer.vocabulary.words);
     proposer.scenarios.finish(&mut proposal);
+    let code = CodeMarks::of(graph, sources, module);
     let marks = proposal.recorded_functions();
-    let marks = marks.filter_map(|it| Some((it.clone(), code_mark(graph, module, it)?)));
+    let marks = marks.filter_map(|it| Some((it.clone(), code.mark(it)?)));
     proposal.marks = marks.collect();
     Ok(proposal)
 }

@@ -4,6 +4,7 @@
 //! A recorded test says what the code gave one day. The `describe` around it carries a mark of the function's code, so
 //! that a changed value can be told apart: the function was changed, which its author knows, or something it calls.
 
+use super::code_marks::{CodeMarks, function_named};
 use super::discovered_calls::said;
 use super::effects::{CallSafety, judge};
 use super::recorded_scenarios::Surroundings;
@@ -13,7 +14,6 @@ use super::{
 };
 use aiex_graph::CodeGraph;
 use aiex_graph::module_path::application;
-use aiex_syntax::chunk::{Chunk, ChunkKind, FunctionKind};
 use aiex_syntax::literal::Literal;
 use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::splice::Splice;
@@ -23,15 +23,12 @@ use aiex_syntax::{
 };
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
-use std::sync::Arc;
 use tree_sitter::Node;
 
 /// The tag of a recorded test.
 pub(super) const RECORDED: &str = "@tag :characterisation";
 /// The tag of a `describe` with recorded tests.
 pub(super) const MARKED: &str = "@describetag recorded_from:";
-/// Characters of a mark.
-const MARK_CHARS: usize = 8;
 
 /// A recorded value as it stands in a test file.
 #[derive(Debug, Clone, PartialEq)]
@@ -91,47 +88,6 @@ impl Comparison {
     }
 }
 
-/// Gives the mark of a function's code, that of the private functions it uses included; white space and comments do not count.
-pub(super) fn code_mark(graph: &CodeGraph, module: &str, function: &str) -> Option<String> {
-    let start = function_named(graph, module, function)?;
-    let mut seen = HashSet::from([start.id.as_str()]);
-    let mut open = vec![start];
-    let mut hashes = Vec::new();
-    while let Some(chunk) = open.pop() {
-        hashes.push(chunk.body_hash.as_str());
-        for edge in graph.callees(&chunk.id) {
-            let helper = graph.chunk(edge.to_chunk).map(|(chunk, _)| chunk);
-            open.extend(helper.filter(|it| is_helper(it, module) && seen.insert(it.id.as_str())));
-        }
-    }
-    hashes.sort_unstable();
-    let whole = blake3::hash(hashes.concat().as_bytes()).to_hex();
-    Some(whole.chars().take(MARK_CHARS).collect())
-}
-
-/// The graph of one file, from which its functions' marks can be read. Documentation is a part of a mark.
-pub(super) fn graph_of_file(path: &str, source: &str) -> CodeGraph {
-    CodeGraph::build(&[Arc::new(aiex_reading::analyze_file(path, source))])
-}
-
-/// Takes the marks from `source`, the text that the module's file is about to get.
-pub fn mark_for(compared: &mut [Comparison], module: &str, path: &str, source: &str) {
-    let graph = graph_of_file(path, source);
-    for it in compared {
-        it.mark = code_mark(&graph, module, &it.recorded.function);
-    }
-}
-
-fn is_helper(chunk: &Chunk, module: &str) -> bool {
-    let is_private = matches!(
-        chunk.kind,
-        ChunkKind::Function {
-            function: FunctionKind::Defp
-        }
-    );
-    is_private && chunk.module == module
-}
-
 /// Finds the values that tests of the module's application have recorded of it.
 pub fn recorded(graph: &CodeGraph, sources: &dyn SourceText, module: &str) -> Vec<Recorded> {
     let Some((_, own)) = graph.module(module) else {
@@ -159,11 +115,6 @@ pub fn recorded(graph: &CodeGraph, sources: &dyn SourceText, module: &str) -> Ve
 fn uses_database(graph: &CodeGraph, module: &str, function: &str) -> bool {
     let chunk = function_named(graph, module, function);
     chunk.is_some_and(|it| matches!(judge(graph, &it.id), CallSafety::Database(_)))
-}
-
-fn function_named<'g>(graph: &'g CodeGraph, module: &str, function: &str) -> Option<&'g Chunk> {
-    let (name, arity) = function.rsplit_once('/')?;
-    graph.function(module, name, arity.parse().ok()?)
 }
 
 fn in_file(
@@ -323,10 +274,12 @@ pub fn trial(module: &str, path: &str, recorded: &[Recorded]) -> TestProposal {
 /// Compares what was recorded with what the probe run saw.
 pub fn compare(
     graph: &CodeGraph,
+    sources: &dyn SourceText,
     module: &str,
     recorded: Vec<Recorded>,
     seen: &[Observation],
 ) -> Vec<Comparison> {
+    let marks = CodeMarks::of(graph, sources, module);
     let compared = recorded.into_iter().enumerate().map(|(number, recorded)| {
         let id = number.to_string();
         let seen = seen.iter().find(|observation| observation.id == id);
@@ -334,10 +287,10 @@ pub fn compare(
             .filter(|it| it.outcome == CallOutcome::Value && it.stable && it.readable)
             .and_then(|it| Literal::parse(&it.text))
             .map(|value| value.aliased(module));
-        let mark = code_mark(graph, module, &recorded.function);
+        let mark = marks.mark(&recorded.function);
         // without a mark nobody knows, and nothing is taken over unseen
-        let is_changed =
-            (recorded.mark.as_ref()).is_some_and(|old| Some(&old.text) != mark.as_ref());
+        let is_changed = (recorded.mark.as_ref())
+            .is_some_and(|old| !marks.is_current(&recorded.function, &old.text));
         Comparison {
             today: match &value {
                 None => Today::Lost,

@@ -111,7 +111,7 @@ fn values_follow_a_change(project: &Project, path: &str) {
     let (graph, sources) = project.graph(&paths(path));
     let recorded = test_gen::recorded(&graph, &sources, "Shop.Orders");
     let seen = probed(project, &test_gen::trial("Shop.Orders", path, &recorded));
-    let compared = test_gen::compare(&graph, "Shop.Orders", recorded, &seen);
+    let compared = test_gen::compare(&graph, &sources, "Shop.Orders", recorded, &seen);
     for it in &compared {
         let expected = match it.recorded.function.as_str() {
             "revenue/0" => Today::Changed,

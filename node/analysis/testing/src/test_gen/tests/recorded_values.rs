@@ -1,7 +1,30 @@
 //! Values that tests have recorded, after a change of the code.
 
 use super::*;
-use crate::test_gen::update_recorded_values::code_mark;
+use crate::test_gen::code_marks::CodeMarks;
+
+type Project = (CodeGraph, BTreeMap<String, String>);
+
+fn mark_of((graph, sources): &Project) -> String {
+    CodeMarks::of(graph, sources, "Shop.Tax")
+        .mark("of/1")
+        .unwrap()
+}
+
+fn gives(text: &str) -> Vec<Observation> {
+    vec![Observation {
+        text: text.into(),
+        stable: true,
+        readable: true,
+        ..Observation::new("0", CallOutcome::Value)
+    }]
+}
+
+fn compared((graph, sources): &Project, seen: &[Observation]) -> Vec<Comparison> {
+    let found = recorded(graph, sources, "Shop.Tax");
+    assert_eq!(found.len(), 1, "only recorded tests: {found:?}");
+    compare(graph, sources, "Shop.Tax", found, seen)
+}
 
 fn tax(half: &str, mark: &str) -> [(&'static str, String); 2] {
     let code = format!(
@@ -32,34 +55,40 @@ end
     [("lib/shop/tax.ex", code), ("test/shop/tax_test.exs", test)]
 }
 
+fn documented(doc: &str, mark: &str) -> Project {
+    let [(path, code), (test_path, test)] = tax("div(n, 2)", mark);
+    let code = code.replace("  def of", &format!("  @doc {doc}\n  def of"));
+    project(&[(path, &code), (test_path, &test)])
+}
+
+#[test]
+fn an_edited_doc_is_no_change_of_its_function() {
+    let mark = mark_of(&documented(r#""The tax.""#, ""));
+    let edited = documented("~S\"\"\"\n  The tax of `net`.\n  \"\"\"", &mark);
+    assert_eq!(compared(&edited, &gives("6"))[0].today, Today::Disturbed);
+}
+
+#[test]
+fn an_earlier_mark_that_includes_the_doc_still_holds() {
+    let earlier = documented(r#""The tax.""#, "a6cad9d3");
+    assert_ne!(mark_of(&earlier), "a6cad9d3");
+    assert_eq!(compared(&earlier, &gives("6"))[0].today, Today::Disturbed);
+}
+
 #[test]
 fn a_recorded_value_follows_its_function_and_nothing_else() {
     let built = |half: &str, mark: &str| {
         let files = tax(half, mark);
         project(&files.each_ref().map(|(path, text)| (*path, text.as_str())))
     };
-    let (graph, _) = built("div(n, 2)", "");
-    let mark = code_mark(&graph, "Shop.Tax", "of/1").unwrap();
-    let commented = built("div(  n, 2)  # half", "").0;
-    let same = code_mark(&commented, "Shop.Tax", "of/1").unwrap();
+    let mark = mark_of(&built("div(n, 2)", ""));
+    let same = mark_of(&built("div(  n, 2)  # half", ""));
     assert_eq!(mark, same, "white space and comments do not count");
-    let (touched, sources) = built("div(n, 3)", &mark);
-    let new_mark = code_mark(&touched, "Shop.Tax", "of/1").unwrap();
+    let touched = built("div(n, 3)", &mark);
+    let (graph, sources) = &touched;
+    let new_mark = mark_of(&touched);
     assert_ne!(mark, new_mark, "a private function belongs to it");
 
-    let gives = |text: &str| {
-        vec![Observation {
-            text: text.into(),
-            stable: true,
-            readable: true,
-            ..Observation::new("0", CallOutcome::Value)
-        }]
-    };
-    let compared = |graph: &CodeGraph, seen: &[Observation]| {
-        let found = recorded(graph, &sources, "Shop.Tax");
-        assert_eq!(found.len(), 1, "only recorded tests: {found:?}");
-        compare(graph, "Shop.Tax", found, seen)
-    };
     let path = "test/shop/tax_test.exs";
     let updated = |compared: &[Comparison], all: bool| {
         let changes = updates(compared, all);
@@ -80,15 +109,15 @@ fn a_recorded_value_follows_its_function_and_nothing_else() {
     let holds = updated(&compared(&touched, &gives("5")), false).unwrap();
     assert_eq!(holds, sources[path].replace(&mark, &new_mark));
 
-    let disturbed = compared(&built("div(n, 2)", &mark).0, &gives("6"));
+    let disturbed = compared(&built("div(n, 2)", &mark), &gives("6"));
     assert_eq!(disturbed[0].today, Today::Disturbed);
     assert_eq!(updated(&disturbed, false), None);
     assert!(updated(&disturbed, true).unwrap().contains("== 6\n"));
 
     let unmarked = sources[path].replace("    @describetag", "    # @describetag");
     let older = BTreeMap::from([(path.to_owned(), unmarked)]);
-    let found = recorded(&touched, &older, "Shop.Tax");
-    let today = compare(&touched, "Shop.Tax", found, &gives("6"))[0].today;
+    let found = recorded(graph, &older, "Shop.Tax");
+    let today = compare(graph, sources, "Shop.Tax", found, &gives("6"))[0].today;
     assert_eq!(today, Today::Disturbed, "unknown");
 
     let only_here = compared(&touched, &agreed(gives("6"), &gives("7")));
