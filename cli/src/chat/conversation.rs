@@ -103,15 +103,12 @@ impl Conversation {
     }
 
     pub(super) fn failed(&mut self, code: &str, message: &str, hint: &str) {
-        let mut text = format!(
-            "{}: {}",
-            THEME.bad(&format!("error[{}]", printable(code))),
-            printable(message)
-        );
-        if !hint.is_empty() {
-            text += &format!("\n{}: {}", THEME.place("hint"), printable(hint));
-        }
-        self.told(&text);
+        self.told(&error_text(code, message, hint));
+    }
+
+    pub(super) fn ends_with_error(&self, code: &str, message: &str, hint: &str) -> bool {
+        let last = self.blocks.iter().rev().nth(self.unfinished);
+        matches!(last, Some(ChatBlock::Told(it)) if it == error_text(code, message, hint).trim_end())
     }
 
     pub(super) fn doing(&mut self, text: &str) {
@@ -463,4 +460,16 @@ impl Conversation {
         new.flat_map(|block| block.lines(options(block), &self.you))
             .collect()
     }
+}
+
+fn error_text(code: &str, message: &str, hint: &str) -> String {
+    let mut text = format!(
+        "{}: {}",
+        THEME.bad(&format!("error[{}]", printable(code))),
+        printable(message)
+    );
+    if !hint.is_empty() {
+        text += &format!("\n{}: {}", THEME.place("hint"), printable(hint));
+    }
+    text
 }

@@ -161,6 +161,10 @@ impl Chat {
     fn ended(&mut self, purpose: Purpose, line: &Value) {
         let (result, error) = (&line["result"], &line["error"]);
         let mut is_told = !error.is_object() || !result.is_null();
+        let [code, message, hint] = ["code", "message", "hint"].map(|key| text(&error[key]));
+        // One cause, such as a revoked token, ends both the turn and the stream of its events.
+        is_told |= matches!(purpose, Purpose::Follow | Purpose::Turn)
+            && self.conversation.ends_with_error(code, message, hint);
         if purpose.is_exclusive() {
             self.prompt.mentions.expire();
             self.conversation.activity.clear();
@@ -201,8 +205,8 @@ impl Chat {
                     self.prompt.set(text(&result["asked"]));
                 }
             }
-            Purpose::Steer(words) if error.is_object() && error["code"] != "permission_denied" => {
-                self.remark = format!("queued: {}", text(&error["message"]));
+            Purpose::Steer(words) if error.is_object() && code != "permission_denied" => {
+                self.remark = format!("queued: {message}");
                 return self.enqueue(words);
             }
             _ => {}
@@ -212,11 +216,7 @@ impl Chat {
             None => self.conversation.told(text(&line["text"])),
         }
         if !is_told {
-            self.conversation.failed(
-                text(&error["code"]),
-                text(&error["message"]),
-                text(&error["hint"]),
-            );
+            self.conversation.failed(code, message, hint);
         }
     }
 

@@ -156,6 +156,20 @@ fn a_sentence_at_a_question_is_a_no_and_is_asked_next() {
 }
 
 #[test]
+fn an_error_that_ends_the_turn_and_its_events_is_shown_once_for_each_request() {
+    let mut chat = running();
+    let error = json!({"code": "unauthenticated", "message": "the token was revoked"});
+    let shown = |chat: &mut Chat| chat.picture(80, 18).matches("was revoked").count();
+    chat.hear(&json!({"id": FOLLOWER, "error": error}));
+    chat.hear(&json!({"id": TURN, "error": error}));
+    assert_eq!(shown(&mut chat), 1);
+    chat.send("again", KeyCode::Enter);
+    let id = chat.request(|it| *it == Purpose::Turn).unwrap();
+    chat.hear(&json!({"id": id, "error": error}));
+    assert_eq!(shown(&mut chat), 2);
+}
+
+#[test]
 fn at_a_limit_the_person_is_asked_whether_to_go_on() {
     let mut chat = running();
     let end = json!({"end": "limit_reached", "limit": "tokens"});
