@@ -157,8 +157,10 @@ fn secrets_stay_conflicts_write_nothing_and_a_take_can_be_undone() -> Result<()>
     for (path, text) in [
         (
             "work.sh",
-            "ls -A > seen; echo worker > a.txt; ln -s a.txt link; truncate -s 17M huge",
+            "ls -A > seen; echo worker > a.txt; ln -s a.txt link; truncate -s 17M huge
+             echo true >> run; chmod +x run",
         ),
+        ("run", "#!/bin/sh\n"),
         ("a.txt", "old\n"),
         (".env", "KEY=1"),
         ("payroll.csv", "1"),
@@ -208,10 +210,10 @@ fn secrets_stay_conflicts_write_nothing_and_a_take_can_be_undone() -> Result<()>
     until_gone(&company, &ana)
 }
 
-/// It holds two turns, and a link.
+/// It holds two turns, a link and a changed mode.
 fn revert_the_merge(company: &Company, ana: &CommandLine) -> Result<()> {
     let said = ana.ends(0, "rewind session --turn 2 --only code --dry-run")?;
-    assert_has(&said, "merge also holds other turns: link;");
+    assert_has(&said, "merge also holds other turns: link, run;");
     ana.ends(0, "rewind session --turn 1 --only code --yes")?;
     assert!(company.read("a.txt")? == "mine\n" && company.read("link").is_err());
     ana.ends(0, "rewind session --undo --yes")?;

@@ -76,6 +76,17 @@ impl PathChange {
             .chain(&self.after)
             .all(|it| it.entries().is_some())
     }
+
+    /// True when writing the earlier content, or deleting a new file, takes all of the change back.
+    pub const fn is_of_content_alone(&self) -> bool {
+        use TreeEntry::File;
+        match (&self.before, &self.after) {
+            (None, Some(File { .. })) => true,
+            (Some(File { mode, .. }), None) => *mode & 0o111 == 0,
+            (Some(File { mode: before, .. }), Some(File { mode: after, .. })) => *before == *after,
+            _ => false,
+        }
+    }
 }
 
 /// The id of a directory without entries, which is stored as their number.
@@ -181,5 +192,36 @@ pub fn named(paths: &[impl AsRef<Path>]) -> String {
     match paths.len().saturating_sub(NAMED_MAX) {
         0 => names,
         more => format!("{names} and {more} more"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mode_or_a_link_is_more_than_content() {
+        let file = |mode, text: &str| {
+            let content = ObjectId::of(text.as_bytes());
+            Some(TreeEntry::File { mode, content })
+        };
+        let link = Some(TreeEntry::Symlink { target: "b".into() });
+        for (before, after, expected) in [
+            (file(0o644, "a"), file(0o644, "b"), true),
+            (None, file(0o755, "b"), true),
+            (file(0o644, "a"), None, true),
+            (file(0o644, "a"), file(0o755, "b"), false),
+            (file(0o755, "a"), None, false),
+            (link.clone(), file(0o644, "b"), false),
+            (file(0o644, "a"), link, false),
+        ] {
+            let path = "a".into();
+            let change = PathChange {
+                path,
+                before,
+                after,
+            };
+            assert_eq!(change.is_of_content_alone(), expected, "{change:?}");
+        }
     }
 }

@@ -60,7 +60,10 @@ pub(crate) fn warn_of_unrecorded(
             let texts = store.changed_texts(take.before, take.tree())?;
             let texts = BTreeSet::from_iter(texts.iter().map(|it| Path::new(&it.path)));
             let mut changes = store.changes(take.before, take.tree())?;
-            changes.retain(|it| !it.is_of_directory() && !texts.contains(&*it.path));
+            changes.retain(|it| {
+                let is_recorded = it.is_of_content_alone() && texts.contains(&*it.path);
+                !is_recorded && !it.is_of_directory()
+            });
             Ok(Vec::from_iter(changes.into_iter().map(|it| it.path)))
         })?;
         if !paths.is_empty() {
