@@ -42,11 +42,9 @@ impl PastedTexts {
 
     /// Gives its label.
     pub(super) fn add(&mut self, text: String) -> String {
-        let label = format!(
-            "[text {}: {} lines]",
-            self.labelled.len() + 1,
-            text.lines().count()
-        );
+        let lines = text.lines().count();
+        let noun = if lines == 1 { "line" } else { "lines" };
+        let label = format!("[text {}: {lines} {noun}]", self.labelled.len() + 1);
         self.labelled.push((label.clone(), text));
         label
     }

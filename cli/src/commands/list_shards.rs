@@ -50,7 +50,7 @@ fn remarks(shard: &ShardStatus) -> String {
         remarks.push("no leader".to_owned());
     }
     if shard.under_replicated {
-        remarks.push(format!("fewer than {} replicas", shard.wanted.len()));
+        remarks.push("under-replicated".to_owned());
     }
     let (from, to) = (shard.moving_from.join(","), shard.moving_to.join(","));
     match (from.is_empty(), to.is_empty()) {
@@ -82,9 +82,6 @@ mod tests {
         shard.moving_to.clear();
         shard.leader_node.clear();
         shard.under_replicated = true;
-        assert_eq!(
-            remarks(&shard),
-            "no leader, fewer than 3 replicas, leaving n2"
-        );
+        assert_eq!(remarks(&shard), "no leader, under-replicated, leaving n2");
     }
 }

@@ -163,7 +163,7 @@ impl Error {
                 reason: "it is absolute" | "it contains `..`",
                 ..
             } => {
-                "give a path relative to the project root, like lib/app.ex; to read elsewhere, use run_command with the need `folder PATH`"
+                "give a path relative to the project root, like lib/app.ex, or an absolute one in a folder of read_outside; to read elsewhere, use run_command with the need `folder PATH`"
             }
             Self::PathRefused { .. } => "give a path relative to the project root, like lib/app.ex",
             Self::Escape { .. } => {
