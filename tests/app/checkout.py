@@ -61,6 +61,9 @@ def copy_project(original: Path, copy: Path) -> None:
     def left_out(folder: str, names: list[str]) -> list[str]:
         if Path(folder) == original / "_build":
             return ["dev", "prod"]
+        if Path(folder).name == ".mix":
+            # It names the original's modules by absolute paths, and Mix would delete them as stale.
+            return ["compile.erlang"]
         return [".git", ".elixir_ls"] if Path(folder) == original else []
 
     shutil.copytree(original, copy, symlinks=True, ignore=left_out)
