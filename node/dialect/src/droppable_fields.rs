@@ -4,6 +4,9 @@
 //!
 //! * the fields in [`HINTS`], and every field that asks for nothing (see `defaults.rs`);
 //! * cache marks, where providers cache by themselves (all but Claude);
+//! * the wish to see reasoning (`reasoning.summary`, `includeThoughts`), where a dialect cannot ask for that;
+//! * `reasoning.context`: every provider sees the reasoning that is sent to it;
+//! * Claude's `eager_input_streaming` and `defer_loading` of a tool;
 //! * reasoning that another dialect's model wrote: it means nothing to this one;
 //! * `top_k` at OpenAI, beside the temperature and `top_p` that the Gemini CLI sends with every question;
 //! * `seed` at Anthropic and responses, which never promised to honour it;

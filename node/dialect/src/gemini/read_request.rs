@@ -238,7 +238,11 @@ fn generation(mut config: Fields<'_>, request: &mut Request) -> Result<(), Error
             older.as_ref().map(to_json_schema).transpose()?
         }
     };
-    let json = config.text("responseMimeType")?.as_deref() == Some("application/json");
+    let json = match config.text("responseMimeType")?.as_deref() {
+        Some("application/json") => true,
+        Some("text/plain" | "") | None => false,
+        Some(_) => return Err(Error::peculiar("responseMimeType", SELF)),
+    };
     request.output_format = match schema {
         Some(schema) => Some(OutputFormat::JsonSchema {
             name: None,
@@ -249,7 +253,8 @@ fn generation(mut config: Fields<'_>, request: &mut Request) -> Result<(), Error
         None => json.then_some(OutputFormat::JsonObject),
     };
     if let Some(thinking) = config.object("thinkingConfig")? {
-        read_thinking(thinking.camel(), request)?;
+        read_thinking(thinking.camel(), request)
+            .map_err(|error| error.within("thinkingConfig", None))?;
     }
     config.finish(SELF)
 }
@@ -268,5 +273,5 @@ fn read_thinking(mut thinking: Fields<'_>, request: &mut Request) -> Result<(), 
         }
         None => {}
     }
-    Ok(())
+    thinking.finish(SELF)
 }

@@ -109,6 +109,16 @@ fn fields_without_an_equal_are_refused_by_name() {
         r#""options":{"mirostat":2}"#,
         &[(Ollama, "options.mirostat")],
     );
+    check(
+        Gemini,
+        r#""generationConfig":{"thinkingConfig":{"depth":2}}"#,
+        &[(Gemini, "generationConfig.thinkingConfig.depth")],
+    );
+    check(
+        Gemini,
+        r#""generationConfig":{"responseMimeType":"text/x.enum"}"#,
+        &[(Gemini, "generationConfig.responseMimeType")],
+    );
 }
 
 #[test]
