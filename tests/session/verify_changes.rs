@@ -151,6 +151,8 @@ fn lines_partitions_and_a_map_of_its_own_work_as_in_ci() -> Result<()> {
         ),
         ("-- --partitions 2", 0, "mix test left out 1 file"),
         ("-- --nonsense", 2, "mix test refuses an option: --nonsense"),
+        ("--all -- --partitions 0", 2, "option: --partitions"),
+        ("-- --failed --stale", 2, "refuses an option: Combining"),
         ("--map ../maps", 0, "in 2 of 2 files"),
         (
             "--map ../maps -- --trace",

@@ -23,6 +23,7 @@ pub use suite_run::SuiteRun;
 /// What `mix test --warnings-as-errors` says after tests that passed; an alias may give that option.
 const ABORTED: &str = "Test suite aborted after successful execution due to warnings";
 const REFUSED_OPTION: &str = "mix test refuses an option: ";
+const MIX_ERROR: &str = "** (Mix) ";
 const WRONG_OPTION: &str = "** (Mix) Could not invoke task \"test\"";
 const COMPILE_ERROR: &str = "== Compilation error in file ";
 /// In a warm VM, in a new one, without the change, and once more.
@@ -35,6 +36,8 @@ pub struct Inquiry<'i> {
     pub run: &'i SuiteRun,
     /// Those that it was given, in order.
     pub files: &'i [String],
+    /// Those that the person gave for `mix test`.
+    pub arguments: &'i [String],
     /// Trees of the base that must all have a failure for it to be old.
     pub trees: usize,
     /// Further trees, of which one must have it: the sides of merges.
@@ -98,24 +101,33 @@ pub fn next(inquiry: &Inquiry<'_>, done: &Reruns) -> Decided<Blame> {
         return Ok(Blame::default());
     }
     let is_alias_changed = inquiry.changed.iter().any(|path| path.ends_with("mix.exs"));
-    if let Some((_, rest)) = run
-        .output
-        .split_once(WRONG_OPTION)
-        .filter(|_| !is_alias_changed)
-    {
-        let cause = format!(
-            "{REFUSED_OPTION}{}",
-            rest.lines().nth(1).unwrap_or_default()
-        );
+    if let Some(reason) = refusal(&run.output, inquiry.arguments).filter(|_| !is_alias_changed) {
         return Err(Undecided::Blocked(Blocked::new(
-            cause,
+            format!("{REFUSED_OPTION}{reason}"),
             "`mix help test` lists its options",
         )));
     }
     inquiry.of_start(done)
 }
 
-/// True when the tests did not run because `mix test` does not know one of its options.
+/// What Mix says when it cannot parse the options, or stops with an error that names a given one.
+fn refusal<'o>(output: &'o str, arguments: &[String]) -> Option<&'o str> {
+    if let Some((_, rest)) = output.split_once(WRONG_OPTION) {
+        return Some(rest.lines().nth(1).unwrap_or_default());
+    }
+    let error = output
+        .lines()
+        .find_map(|line| line.strip_prefix(MIX_ERROR))?;
+    let is_given = |word: &str| {
+        let mut names = arguments.iter().filter_map(|given| given.split('=').next());
+        word.starts_with("--") && names.any(|name| name == word)
+    };
+    // A partition that the person has not set is Aiex's own number.
+    let reason = error.split(", got: ").next()?;
+    error.split(' ').any(is_given).then_some(reason)
+}
+
+/// True when the tests did not run because `mix test` refuses one of its options.
 pub fn is_refused_option(obstacle: &Obstacle) -> bool {
     obstacle.cause.starts_with(REFUSED_OPTION)
 }

@@ -49,6 +49,7 @@ fn ruling(setting: &str, runs: &str) -> String {
         },
         run: &run(runs.next().unwrap()),
         files: &["b".to_owned(), "a".to_owned()],
+        arguments: &[],
         trees: if setting == "switched" { 2 } else { 1 },
         sides: if setting == "merged" { 2 } else { 0 },
         is_base_whole: setting != "no base",

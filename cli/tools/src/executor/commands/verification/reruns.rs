@@ -63,6 +63,7 @@ impl Verifier<'_> {
             purpose: self.purpose(),
             run,
             files: round.files,
+            arguments: &self.requested.tests.arguments,
             trees: base.without_work.len(),
             sides: base.sides.len(),
             is_base_whole: base.is_whole,
