@@ -16,13 +16,13 @@ use crate::route::Route;
 use crate::runtime::to_end;
 use crate::stored_login::LoginFile;
 use aiex_client::{Client, Config};
-use aiex_executor::PersonalPlaces;
 use aiex_executor::agent_setup::AgentSetup;
 use aiex_executor::grants::ProjectGrants;
 use aiex_executor::mcp_servers;
 use aiex_executor::project_state::ProjectState;
 use aiex_executor::source_hashes::{self, Tree};
 use aiex_executor::tool_host::{ExecutorLocation, Limits};
+use aiex_executor::{PersonalPlaces, RulesFor};
 use aiex_proto::code::ErrorCode;
 use std::collections::BTreeMap;
 use std::fs;
@@ -194,6 +194,7 @@ impl Invocation {
             person: PersonalPlaces {
                 home: self.environment.home.clone(),
                 rules: Some(self.environment.config_dir.join("AGENTS.md")),
+                purpose: RulesFor::ThisMachine,
             },
         })
     }

@@ -31,6 +31,7 @@ use aiex_executor::recent_sessions::RecentSessions;
 use aiex_executor::tool_host::{Limits, ToolHost};
 use aiex_executor::upload_sources::{self, WorkingTree};
 use aiex_executor::{Approver, Beginning, Driver, EarlierCalls, Ending, Notice, Stop};
+use aiex_executor::{PersonalPlaces, RulesFor};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{
     ArchiveSessionRequest, CreateSessionRequest, Prompt, SessionEvent, SessionSummary,
@@ -276,12 +277,24 @@ pub(crate) async fn send_sources(
     workplace: &Workplace,
     output: &Output,
 ) -> Result<(String, ClosedFiles), Error> {
+    send_sources_with(RulesFor::ThisMachine, client, workplace, output).await
+}
+
+pub(crate) async fn send_sources_with(
+    purpose: RulesFor,
+    client: &Client,
+    workplace: &Workplace,
+    output: &Output,
+) -> Result<(String, ClosedFiles), Error> {
     let tree = WorkingTree {
         project: &workplace.project.name,
         root: &workplace.project.root,
         exclude: &workplace.settings.exclude,
         state: &workplace.state,
-        person: &workplace.person,
+        person: &PersonalPlaces {
+            purpose,
+            ..workplace.person.clone()
+        },
     };
     let tell = |notice: Notice<'_>| match notice {
         Notice::Progress(line) => output.progress(line),

@@ -7,6 +7,7 @@ mod forge;
 mod pull_requests;
 mod random_histories;
 mod results;
+mod rules;
 mod seeds;
 
 use crate::security::harness::{Company, WITHIN, Words, assert_has, items, text};

@@ -5,7 +5,7 @@
 
 use crate::source_hashes::{self, Skipped, SourceFile};
 use aiex_contract::ClosedFiles;
-use aiex_contract::{RULE_FILE_NAMES, RuleFile, RuleFiles};
+use aiex_contract::{PathRule, RULE_FILE_NAMES, RuleFile, RuleFiles};
 use ignore::overrides::Override;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -26,6 +26,51 @@ pub struct PersonalPlaces {
     pub home: Option<PathBuf>,
     /// Their rules for all projects; it need not exist.
     pub rules: Option<PathBuf>,
+    pub purpose: RulesFor,
+}
+
+/// A worker has only the files that were sent to it, so the other rules travel as texts of the list.
+#[derive(Debug, Clone, Default)]
+pub enum RulesFor {
+    #[default]
+    ThisMachine,
+    Sending {
+        sent: BTreeSet<PathBuf>,
+        unreadable: Vec<PathRule>,
+    },
+    Worker {
+        /// The list of the workspace that this one replaces.
+        earlier: Vec<RuleFile>,
+    },
+}
+
+impl RulesFor {
+    /// True for a file of the project that the model may read, and that a worker will not have.
+    fn stays_behind(&self, name: &str) -> bool {
+        matches!(self, Self::Sending { sent, unreadable }
+            if !sent.contains(Path::new(name)) && !unreadable.iter().any(|rule| rule.covers(name)))
+    }
+
+    fn adapt(&self, list: &mut RuleFiles) {
+        match self {
+            Self::ThisMachine => {}
+            Self::Sending { .. } => list
+                .skills
+                .retain(|skill| Path::new(&skill.path).is_relative()),
+            Self::Worker { earlier } => {
+                let is_inside = |file: &RuleFile| matches!(file, RuleFile::Inside(_));
+                let first_inside = earlier.iter().position(is_inside);
+                let (general, specific) = earlier.split_at(first_inside.unwrap_or(earlier.len()));
+                let found = std::mem::take(&mut list.files);
+                let is_missing = |file: &&RuleFile| {
+                    !is_inside(file) && found.iter().all(|own| own.name() != file.name())
+                };
+                let general = general.iter().filter(is_missing);
+                let specific = specific.iter().filter(is_missing);
+                list.files = general.chain(&found).chain(specific).cloned().collect();
+            }
+        }
+    }
 }
 
 /// What was found.
@@ -52,6 +97,7 @@ impl FoundRules {
             root: &root,
             top,
             home: person.home.as_deref(),
+            purpose: &person.purpose,
             excluded,
             seen: BTreeSet::new(),
             texts: BTreeSet::new(),
@@ -92,6 +138,7 @@ impl FoundRules {
                 search.found.skipped.push(Skipped { path, reason });
             }
         }
+        person.purpose.adapt(&mut search.found.list);
         search.found
     }
 
@@ -112,6 +159,7 @@ struct RuleSearch<'s> {
     root: &'s Path,
     top: &'s Path,
     home: Option<&'s Path>,
+    purpose: &'s RulesFor,
     excluded: &'s Override,
     closed: &'s ClosedFiles,
     seen: BTreeSet<PathBuf>,
@@ -186,7 +234,8 @@ impl RuleSearch<'_> {
             return Ok(());
         }
         let name = self.name(&real);
-        self.found.list.files.push(if real.starts_with(self.root) {
+        let is_inside = real.starts_with(self.root) && !self.purpose.stays_behind(&name);
+        self.found.list.files.push(if is_inside {
             self.found
                 .sources
                 .push(SourceFile::of(&name, text.as_bytes()));
@@ -332,6 +381,7 @@ mod tests {
         let person = PersonalPlaces {
             home: Some(home.path().to_owned()),
             rules: Some(home.path().join("config/AGENTS.md")),
+            purpose: RulesFor::ThisMachine,
         };
         let root = home.path().join("repo/api");
         let found = FoundRules::find(
@@ -340,9 +390,7 @@ mod tests {
             &person,
             &closed(),
         );
-        let name = |file: &RuleFile| match file {
-            RuleFile::Inside(name) | RuleFile::Outside { name, .. } => name.clone(),
-        };
+        let name = |file: &RuleFile| file.name().to_owned();
         let skipped = found
             .skipped
             .iter()

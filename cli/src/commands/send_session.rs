@@ -12,13 +12,14 @@ use crate::invocation::{Invocation, Where, Workplace};
 use crate::output::{Output, printable};
 use crate::session_calls::request_id;
 use crate::session_history::summary;
-use crate::turn::{Order, check_project, send_sources};
+use crate::turn::{Order, check_project, send_sources_with};
 use aiex_checkpoints::Checkpoints;
 use aiex_client::Client;
 use aiex_contract::ErrorCode;
 use aiex_contract::background::{
     BackgroundChange, BackgroundPrompt, BackgroundStatus, WorkerRequest,
 };
+use aiex_executor::RulesFor;
 use aiex_proto::v1::{ArchiveSessionRequest, CreateSessionRequest, ForkSessionRequest};
 use aiex_worker::{WorkerLink, dependencies};
 use checkout::{HiddenFiles, LeftBehind};
@@ -187,10 +188,13 @@ async fn send(
         output.progress("sending the files");
         link.upload(&store, None, tree).await?;
         drop(store);
-        (request.tree, request.workspace_id) = (
-            tree.into(),
-            send_sources(&link.client, workplace, output).await?.0,
-        );
+        let rules = RulesFor::Sending {
+            sent: files,
+            unreadable: held.restrictions.unreadable,
+        };
+        request.tree = tree.into();
+        (request.workspace_id, _) =
+            send_sources_with(rules, &link.client, workplace, output).await?;
         match link
             .change(BackgroundChange::Send {
                 request: Box::new(request.clone()),

@@ -312,7 +312,7 @@ fn merge_lines(followed: &FollowedBranch, not_merged: Option<String>) -> Vec<Str
         lines.push(format!("Aiex has merged {target} into the files, and commits that with your changes. Until then, Git shows its changes as uncommitted."));
     }
     if !branch.conflicts.is_empty() {
-        lines.push(format!("Resolve the merge conflicts in these files first, and keep what the others meant. Where there are no markers, their version has replaced yours: {}", branch.conflicts.join(", ")));
+        lines.push(format!("Resolve the merge conflicts in these files first, unless you already have, and keep what the others meant. Where there are no markers, their version has replaced yours: {}", branch.conflicts.join(", ")));
     }
     lines
 }

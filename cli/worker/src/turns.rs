@@ -7,8 +7,7 @@ use aiex_contract::background::{BackgroundStatus, WorkerJob, WorkerNews};
 use aiex_contract::{ErrorCode, Event, ToolOutcome};
 use aiex_executor::tool_host::{ExecutorLocation, Limits};
 use aiex_executor::{
-    Approver, Asking, Beginning, Driver, Error, Frontend, Notice, PersonInput, PersonalPlaces,
-    Stop, SubtaskTree,
+    Approver, Asking, Beginning, Driver, Error, Frontend, Notice, PersonInput, Stop, SubtaskTree,
 };
 use aiex_proto::v1::SessionEvent;
 use aiex_tools::Grant;
@@ -107,7 +106,7 @@ impl WorkerRun {
                     project: status.project,
                     root: self.trees.root.clone(),
                     exclude: self.limits()?.exclude,
-                    person: PersonalPlaces::default(),
+                    person: self.person.clone(),
                     radar_names: self.limits()?.radar_names,
                 },
                 changes,

@@ -11,7 +11,7 @@ use aiex_contract::{ErrorCode, Obstacle};
 use aiex_executor::project_state::ProjectState;
 use aiex_executor::tool_host::Variables;
 use aiex_executor::upload_sources::{WorkingTree, send_sources};
-use aiex_executor::{Error, PersonalPlaces, now_unix_ms, request_id};
+use aiex_executor::{Error, PersonalPlaces, RulesFor, now_unix_ms, request_id};
 use serde::Deserialize;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -26,6 +26,8 @@ pub(crate) struct WorkerRun {
     /// Both as of the claim, or of the last step at the forge.
     pub(crate) status: BackgroundStatus,
     pub(crate) work: SentWork,
+    /// Has the sender's rules from outside of the tree.
+    pub(crate) person: PersonalPlaces,
     pub(crate) latest: watch::Receiver<BackgroundStatus>,
     pub(crate) trees: aiex_checkpoints::Config,
     pub(crate) state: ProjectState,
@@ -97,6 +99,12 @@ pub async fn serve(
         },
         state: ProjectState::open(&launch.directory.join("state"))?,
         work: status.work().cloned().unwrap_or_default(),
+        person: PersonalPlaces {
+            purpose: RulesFor::Worker {
+                earlier: status.rule_files.clone(),
+            },
+            ..PersonalPlaces::default()
+        },
         link: link.clone(),
         built: Default::default(),
         dependencies: Default::default(),
@@ -210,7 +218,7 @@ impl WorkerRun {
             root: &self.trees.root,
             exclude: &self.limits()?.exclude,
             state: &self.state,
-            person: &PersonalPlaces::default(),
+            person: &self.person,
         };
         Ok(send_sources(&self.link.client, tree, &|_| {}).await?.0)
     }

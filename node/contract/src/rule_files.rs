@@ -47,3 +47,10 @@ pub enum RuleFile {
         text: String,
     },
 }
+
+impl RuleFile {
+    pub fn name(&self) -> &str {
+        let (Self::Inside(name) | Self::Outside { name, .. }) = self;
+        name
+    }
+}

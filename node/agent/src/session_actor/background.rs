@@ -4,6 +4,7 @@ use super::SessionActor;
 use super::append_events::rejected;
 use crate::client_frames::{AttachmentId, ExecutorInfo, Incoming};
 use crate::error::Error;
+use aiex_contract::RuleFile;
 use aiex_contract::background::{
     BackgroundChange, BackgroundEvent, BackgroundStatus, StandingApproval, WorkerNews,
 };
@@ -13,6 +14,7 @@ use aiex_session::{
     decide_background,
 };
 use aiex_tool_calls::{RunCommand, needs_approval};
+use std::sync::Arc;
 use tokio::sync::oneshot;
 
 const UNATTENDED: &str = "This runs unattended, on a worker. Aiex commits and publishes your changes, so do not use Git to write. `commit` and `run_subtask` are unavailable here. All tests and project checks run when you end. Your last message is the summary that reviewers read. If you cannot go on without a decision, change nothing and end your message with the question.";
@@ -57,6 +59,10 @@ impl SessionActor {
         mut change: BackgroundChange,
     ) -> Result<BackgroundStatus, Error> {
         self.complete(&mut change).await?;
+        let rule_files = match change {
+            BackgroundChange::Claim { .. } => self.rule_files().await,
+            _ => Vec::new(),
+        };
         let now = self.dependencies.clock.now_unix_ms();
         let holds = matches!(
             change,
@@ -107,6 +113,7 @@ impl SessionActor {
                 .unwrap_or_default()
                 .to_owned(),
             restrictions: self.worker_restrictions(),
+            rule_files,
             open_turn: if is_ready {
                 self.state.open_turn()
             } else {
@@ -115,6 +122,23 @@ impl SessionActor {
             ..self
                 .state
                 .background_status(self.attached_worker().is_some())
+        })
+    }
+
+    /// A lost workspace must not stop a worker, which can make a new one. The next turn then says that the rules changed.
+    async fn rule_files(&self) -> Vec<RuleFile> {
+        let Some(work) = &self.state.background.work else {
+            return Vec::new();
+        };
+        let workspaces = Arc::clone(&self.dependencies.workspaces);
+        let id = work.request.workspace_id.clone();
+        let read = crate::tasks::computing(move || {
+            let files = workspaces.rule_files(&id);
+            files.map_err(|error| Error::Unavailable(error.to_string()))
+        });
+        read.await.unwrap_or_else(|error| {
+            tracing::warn!(%error, "could not read a task's rule files");
+            Vec::new()
         })
     }
 

@@ -4,6 +4,7 @@ use super::{WorkspaceStore, content_store};
 use crate::Error;
 use crate::content_store::ContentHash;
 use crate::manifest::{Manifest, ManifestEntry};
+use aiex_session::{RULE_FILES_PATH, RuleFile, RuleFiles};
 use std::sync::Arc;
 
 /// The files of a workspace by name, as another store can take them over.
@@ -56,6 +57,23 @@ impl WorkspaceStore {
     /// The disk's.
     pub fn content(&self, hash: &ContentHash) -> Result<Option<Vec<u8>>, Error> {
         self.texts.contents().get(hash)
+    }
+
+    /// Gives the rule files that a workspace lists. Builds its index only if the list is elsewhere.
+    ///
+    /// # Errors
+    /// The disk's, and those of [`Self::index`].
+    pub fn rule_files(&self, workspace_id: &str) -> Result<Vec<RuleFile>, Error> {
+        let files = self.files_anywhere(workspace_id)?.into_iter();
+        let mut entries = files.flat_map(|list| list.files);
+        let Some(entry) = entries.find(|entry| entry.path == RULE_FILES_PATH) else {
+            return Ok(Vec::new());
+        };
+        let list: RuleFiles = match self.content(&entry.hash)? {
+            Some(json) => serde_json::from_slice(&json).unwrap_or_default(),
+            None => self.index(workspace_id)?.rule_files().clone(),
+        };
+        Ok(list.files)
     }
 
     /// Brings here what a workspace lacks. `lacking` is why its index could not be built.

@@ -4,7 +4,7 @@ use super::{
     BackgroundPrompt, BackgroundState, FollowedBranch, NextAction, Publication, PublishTerms,
     PullStanding, SeenPull, SentWork, TaskReport, TaskResult, WorkerJob, WorkerRequest,
 };
-use crate::{Event, Obstacle, Restrictions, Seq};
+use crate::{Event, Obstacle, Restrictions, RuleFile, Seq};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -180,6 +180,9 @@ pub struct BackgroundStatus {
     pub restrictions: Restrictions,
     /// The start of the running turn and the plans of its open calls.
     pub open_turn: Vec<Event>,
+    /// Only in the answer to a claim: the workspace's rules, of which some are in no tree.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub rule_files: Vec<RuleFile>,
 }
 
 impl BackgroundStatus {
