@@ -24,6 +24,7 @@ mod radar_link;
 pub mod recent_sessions;
 mod rule_files;
 pub mod rules;
+mod rules_for;
 mod skills;
 pub mod source_hashes;
 mod tasks;
@@ -39,7 +40,8 @@ pub use frontend::{Asking, CallQuestion, Frontend, Notice, PersonInput};
 pub use interrupted_calls::EarlierCalls;
 pub use left_turns::{forget_left_turn, left_turns};
 pub use mode::{Mode, SharedMode};
-pub use rule_files::{PersonalPlaces, RulesFor, repository_top};
+pub use rule_files::{PersonalPlaces, repository_top};
+pub use rules_for::RulesFor;
 pub use skills::{named_skills, skill_folders, skills_beyond_limit};
 pub use turn_state::{Ending, Progress, Replies, ToolUse, TurnReport};
 

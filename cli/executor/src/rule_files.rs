@@ -3,9 +3,10 @@
 //!
 //! A repository's files lead only to Markdown in that repository.
 
+use crate::rules_for::RulesFor;
 use crate::source_hashes::{self, Skipped, SourceFile};
 use aiex_contract::ClosedFiles;
-use aiex_contract::{PathRule, RULE_FILE_NAMES, RuleFile, RuleFiles};
+use aiex_contract::{RULE_FILE_NAMES, RuleFile, RuleFiles};
 use ignore::overrides::Override;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -27,50 +28,6 @@ pub struct PersonalPlaces {
     /// Their rules for all projects; it need not exist.
     pub rules: Option<PathBuf>,
     pub purpose: RulesFor,
-}
-
-/// A worker has only the files that were sent to it, so the other rules travel as texts of the list.
-#[derive(Debug, Clone, Default)]
-pub enum RulesFor {
-    #[default]
-    ThisMachine,
-    Sending {
-        sent: BTreeSet<PathBuf>,
-        unreadable: Vec<PathRule>,
-    },
-    Worker {
-        /// The list of the workspace that this one replaces.
-        earlier: Vec<RuleFile>,
-    },
-}
-
-impl RulesFor {
-    /// True for a file of the project that the model may read, and that a worker will not have.
-    fn stays_behind(&self, name: &str) -> bool {
-        matches!(self, Self::Sending { sent, unreadable }
-            if !sent.contains(Path::new(name)) && !unreadable.iter().any(|rule| rule.covers(name)))
-    }
-
-    fn adapt(&self, list: &mut RuleFiles) {
-        match self {
-            Self::ThisMachine => {}
-            Self::Sending { .. } => list
-                .skills
-                .retain(|skill| Path::new(&skill.path).is_relative()),
-            Self::Worker { earlier } => {
-                let is_inside = |file: &RuleFile| matches!(file, RuleFile::Inside(_));
-                let first_inside = earlier.iter().position(is_inside);
-                let (general, specific) = earlier.split_at(first_inside.unwrap_or(earlier.len()));
-                let found = std::mem::take(&mut list.files);
-                let is_missing = |file: &&RuleFile| {
-                    !is_inside(file) && found.iter().all(|own| own.name() != file.name())
-                };
-                let general = general.iter().filter(is_missing);
-                let specific = specific.iter().filter(is_missing);
-                list.files = general.chain(&found).chain(specific).cloned().collect();
-            }
-        }
-    }
 }
 
 /// What was found.
@@ -234,7 +191,8 @@ impl RuleSearch<'_> {
             return Ok(());
         }
         let name = self.name(&real);
-        let is_inside = real.starts_with(self.root) && !self.purpose.stays_behind(&name);
+        let is_in_project = real.starts_with(self.root);
+        let is_inside = is_in_project && !self.purpose.stays_behind(&name);
         self.found.list.files.push(if is_inside {
             self.found
                 .sources
@@ -242,7 +200,11 @@ impl RuleSearch<'_> {
             RuleFile::Inside(name)
         } else {
             let text = text.clone();
-            RuleFile::Outside { name, text }
+            RuleFile::Outside {
+                name,
+                text,
+                is_in_project,
+            }
         });
         let is_personal = is_personal && !real.starts_with(self.top);
         let name = self.name(&real);

@@ -106,7 +106,7 @@ impl WorkerRun {
                     project: status.project,
                     root: self.trees.root.clone(),
                     exclude: self.limits()?.exclude,
-                    person: self.person.clone(),
+                    person: self.person(&status.restrictions),
                     radar_names: self.limits()?.radar_names,
                 },
                 changes,

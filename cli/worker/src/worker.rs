@@ -7,7 +7,7 @@ use aiex_client::{Client, Endpoints, Token};
 use aiex_contract::background::{
     BackgroundChange, BackgroundStatus, SentWork, WorkerJob, WorkerLaunch, WorkerNews,
 };
-use aiex_contract::{ErrorCode, Obstacle};
+use aiex_contract::{ErrorCode, Obstacle, Restrictions, RuleFile};
 use aiex_executor::project_state::ProjectState;
 use aiex_executor::tool_host::Variables;
 use aiex_executor::upload_sources::{WorkingTree, send_sources};
@@ -26,8 +26,8 @@ pub(crate) struct WorkerRun {
     /// Both as of the claim, or of the last step at the forge.
     pub(crate) status: BackgroundStatus,
     pub(crate) work: SentWork,
-    /// Has the sender's rules from outside of the tree.
-    pub(crate) person: PersonalPlaces,
+    /// As of the claim. Has the sender's rules from outside of the tree.
+    pub(crate) rule_files: Vec<RuleFile>,
     pub(crate) latest: watch::Receiver<BackgroundStatus>,
     pub(crate) trees: aiex_checkpoints::Config,
     pub(crate) state: ProjectState,
@@ -99,12 +99,7 @@ pub async fn serve(
         },
         state: ProjectState::open(&launch.directory.join("state"))?,
         work: status.work().cloned().unwrap_or_default(),
-        person: PersonalPlaces {
-            purpose: RulesFor::Worker {
-                earlier: status.rule_files.clone(),
-            },
-            ..PersonalPlaces::default()
-        },
+        rule_files: status.rule_files.clone(),
         link: link.clone(),
         built: Default::default(),
         dependencies: Default::default(),
@@ -211,14 +206,26 @@ impl WorkerRun {
         })
     }
 
+    /// The sender's rules, without those that the policy has closed since.
+    pub(crate) fn person(&self, now: &Restrictions) -> PersonalPlaces {
+        let is_closed = |path: &str| now.unreadable.iter().any(|rule| rule.covers(path));
+        let mut earlier = self.rule_files.clone();
+        earlier.retain(|file| !file.kept_path().is_some_and(is_closed));
+        PersonalPlaces {
+            purpose: RulesFor::Worker { earlier },
+            ..PersonalPlaces::default()
+        }
+    }
+
     /// Sends the sources that a turn's context comes from.
     pub(crate) async fn sync(&self) -> Result<String, Error> {
+        let now = self.link.tell(WorkerNews::Alive).await?;
         let tree = WorkingTree {
             project: &self.status.project,
             root: &self.trees.root,
             exclude: &self.limits()?.exclude,
             state: &self.state,
-            person: &self.person,
+            person: &self.person(&now.restrictions),
         };
         Ok(send_sources(&self.link.client, tree, &|_| {}).await?.0)
     }

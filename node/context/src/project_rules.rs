@@ -83,7 +83,7 @@ impl ProjectIndex {
         }
         let read = listed.iter().filter_map(|file| match file {
             RuleFile::Inside(path) => inside(path),
-            RuleFile::Outside { name, text } => Some((name.clone(), plain(text))),
+            RuleFile::Outside { name, text, .. } => Some((name.clone(), plain(text))),
         });
         read.collect()
     }

@@ -45,6 +45,9 @@ pub enum RuleFile {
     Outside {
         name: String,
         text: String,
+        /// A task's tree lacks the file, but `name` is its path in the project, which the policy can close.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_in_project: bool,
     },
 }
 
@@ -52,5 +55,17 @@ impl RuleFile {
     pub fn name(&self) -> &str {
         let (Self::Inside(name) | Self::Outside { name, .. }) = self;
         name
+    }
+
+    /// The path of a project's file whose text is here. Leaving closed files out of a workspace does not reach it.
+    pub fn kept_path(&self) -> Option<&str> {
+        match self {
+            Self::Inside(_) => None,
+            Self::Outside {
+                name,
+                is_in_project,
+                ..
+            } => is_in_project.then_some(name),
+        }
     }
 }

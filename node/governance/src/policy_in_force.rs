@@ -206,19 +206,23 @@ impl PolicyInForce {
 
     /// The same whatever the rules are about; gives the workspace's project.
     pub async fn open_project(&self, user: &str, workspace_id: &str) -> Result<String, Refusal> {
-        let (workspaces, workspace_id) =
-            (Arc::clone(&self.workspaces), format!("{workspace_id:.80}"));
+        let (workspaces, id) = (Arc::clone(&self.workspaces), format!("{workspace_id:.80}"));
         let listed = blocking(move || {
             workspaces
-                .files_anywhere(&workspace_id)?
-                .ok_or(aiex_context::Error::UnknownWorkspace { workspace_id })
+                .files_anywhere(&id)?
+                .ok_or(aiex_context::Error::UnknownWorkspace { workspace_id: id })
         })
         .await??;
         let hidden = self
             .require(user, &listed.project, Vec::new())?
             .restrictions
             .unreadable;
-        let mut paths = listed.files.into_iter().map(|file| file.path);
+        if hidden.is_empty() {
+            return Ok(listed.project);
+        }
+        let (workspaces, id) = (Arc::clone(&self.workspaces), workspace_id.to_owned());
+        let rules = blocking(move || workspaces.rules_kept_as_text(&id)).await??;
+        let mut paths = listed.files.into_iter().map(|file| file.path).chain(rules);
         let is_hidden = |path: &String| {
             path != CLOSED_FILES_PATH && hidden.iter().any(|rule| rule.covers(path))
         };

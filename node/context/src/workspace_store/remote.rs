@@ -76,6 +76,16 @@ impl WorkspaceStore {
         Ok(list.files)
     }
 
+    /// Gives the paths of the project's rule files whose text is in the list of rules, and in no file of the workspace.
+    ///
+    /// # Errors
+    /// Those of [`Self::rule_files`].
+    pub fn rules_kept_as_text(&self, workspace_id: &str) -> Result<Vec<String>, Error> {
+        let files = self.rule_files(workspace_id)?;
+        let paths = files.iter().filter_map(RuleFile::kept_path);
+        Ok(paths.map(str::to_owned).collect())
+    }
+
     /// Brings here what a workspace lacks. `lacking` is why its index could not be built.
     pub(super) fn bring(&self, workspace_id: &str, lacking: Error) -> Result<(), Error> {
         let Some(elsewhere) = self.elsewhere.get() else {
