@@ -1,4 +1,4 @@
-//! The members of the metadata group: three voters, five from five nodes on, spread over zones.
+//! The members of the metadata group: three or five voters, spread over zones.
 //!
 //! It is no shard and not in the table: its leader finds its voters from the table and brings the group there with
 //! [`crate::next_reconfiguration`], as a shard's leader does.
@@ -54,11 +54,7 @@ pub fn metadata_members(
         .iter()
         .filter(|n| n.state == NodeState::Up)
         .collect();
-    let size = if up.len() < MANY_VOTERS {
-        FEW_VOTERS
-    } else {
-        MANY_VOTERS
-    };
+    let size = voter_count(table, &up);
     up.retain(|node| voters.contains(&node.id) || health.is_alive(node.id));
     let mut in_zone: BTreeMap<&str, usize> = BTreeMap::new();
     let mut chosen = Vec::with_capacity(size);
@@ -83,6 +79,27 @@ pub fn metadata_members(
     MetadataMembers {
         voters: chosen,
         target_members,
+    }
+}
+
+/// Five where there are so many nodes, unless one zone would then have the majority while the shards can lose any zone.
+fn voter_count(table: &PlacementTable, up: &[&NodeEntry]) -> usize {
+    let mut in_zone: BTreeMap<&str, usize> = BTreeMap::new();
+    for node in up {
+        *in_zone.entry(&node.facts.zone).or_default() += 1;
+    }
+    let spread: usize = in_zone
+        .values()
+        .map(|nodes| (*nodes).min(MANY_VOTERS / 2))
+        .sum();
+    let has_few_replicas = table
+        .shards()
+        .all(|(_, it)| it.replicas.len() < MANY_VOTERS);
+    let few_are_safer = in_zone.len() >= FEW_VOTERS && spread < MANY_VOTERS && has_few_replicas;
+    if up.len() < MANY_VOTERS || few_are_safer {
+        FEW_VOTERS
+    } else {
+        MANY_VOTERS
     }
 }
 

@@ -69,6 +69,35 @@ fn zones_are_spread_and_then_left_alone() {
 }
 
 #[test]
+fn no_zone_of_three_gets_the_majority() {
+    for zones in [
+        &["b", "c", "a", "a", "a"][..],
+        &["b", "c", "a", "a", "a", "a", "a"],
+    ] {
+        assert_eq!(voters(&cluster(zones), &[1, 2, 3, 4, 5], &[]), [1, 2, 3]);
+    }
+    let table = cluster(&["b", "c", "a", "a", "a", "c"]);
+    assert_eq!(voters(&table, &[1, 2, 3], &[]), [1, 2, 3, 4, 6]);
+    // with two zones, no choice bears the loss of either
+    let table = cluster(&["a", "a", "a", "a", "b"]);
+    assert_eq!(voters(&table, &[1, 2, 3], &[]), [1, 2, 3, 4, 5]);
+}
+
+#[test]
+fn five_replicas_keep_five_voters_in_any_zones() {
+    let nodes = cluster(&["b", "c", "a", "a", "a"]).nodes().to_vec();
+    let views = Vec::from_iter(nodes.iter().map(|node| NodeView {
+        id: node.id,
+        zone: node.facts.zone.clone(),
+        weight: 1,
+        state: NodeState::Up,
+        is_disk_full: false,
+    }));
+    let table = PlacementTable::initial(nodes, &crate::assign_replicas(&views, 16, 5)).unwrap();
+    assert_eq!(voters(&table, &[1, 2, 3], &[]), [1, 2, 3, 4, 5]);
+}
+
+#[test]
 fn a_voter_is_replaced_only_when_it_is_long_dead_and_another_can() {
     let four = cluster(&[""; 4]);
     assert_eq!(
