@@ -125,6 +125,11 @@ impl<'a> Startup<'a> {
                 port.listen_for_members().await?;
             }
         }
+        if self.admitted.is_some() && self.config.restore.is_some() {
+            tracing::warn!(
+                "a node under --join still has a cluster, which this node joins, so --restore is ignored; to restore the backup, stop those nodes first"
+            );
+        }
         if let (None, Some(restore)) = (&self.admitted, self.config.restore.clone()) {
             let planned_nodes = self.config.planned_nodes;
             let checked = blocking(move || {
