@@ -26,6 +26,23 @@ const PROJECT: [(&str, &str); 6] = [
 ];
 
 #[test]
+fn a_driver_cannot_make_the_owners_session_a_teams_task() -> Result<()> {
+    let script = Script::of_steps([Step::text("Done."), Step::text("Done.")]);
+    let (company, _model) = super::start_without_mix(1, script, "")?;
+    let [ana, ben] = ["ana", "ben"].map(|it| company.person(it, "developer").unwrap());
+    company.admin.ends(0, "create team shop --member ben")?;
+    ana.ends(0, "ask --model scripted hello")?;
+    let id = ana.last_session()?;
+    ana.ends(0, "share session --with ben --role drive")?;
+    let send = format!("send session {id} --team shop");
+    assert_has(&ben.ends(3, &send)?, "only its owner can share");
+    ana.ends(0, "share session --with team:shop --role approve")?;
+    ben.ends(0, &send)?;
+    ben.ends(0, &format!("take session {id} --wait --yes"))?;
+    super::until_gone(&company, &ben)
+}
+
+#[test]
 fn the_whole_suite_decides_and_a_project_that_does_not_load_costs_nothing() -> Result<()> {
     let script = Script::of_steps([
         Step::text("Which one?"),

@@ -92,7 +92,12 @@ fn decide_allowed(state: &State, change: BackgroundChange, by: Option<&Participa
         Change::Look => Ok(Vec::new()),
         Change::Hold { .. } => check_not_sent(state).map(|()| Vec::new()),
         Change::StorePack { pack } => check_not_sent(state).and_then(|()| store(state, pack)),
-        Change::Send { request, read_at } => send(state, request, read_at),
+        Change::Send { request, read_at } => {
+            if let Some((person, team)) = by.zip(request.terms.team.as_ref()) {
+                check_may_share(state, person, team)?;
+            }
+            send(state, request, read_at)
+        }
         Change::Ask { prompt } if state.turn_requests.contains_key(&prompt.request_id) => {
             start(state, prompt, "")
         }
@@ -178,6 +183,22 @@ pub(crate) fn end_imported_task(state: &State) -> Vec<Event> {
     let mut events = release(state, "it belongs to the exported session");
     events.extend(cancel(state).into_iter().filter(|event| !is_release(event)));
     events
+}
+
+/// A team's task is shared with that team, which a driver may not decide for the owner.
+fn check_may_share(state: &State, person: &Participant, team: &str) -> Result<(), Rejection> {
+    let shared = state.access.members.get(&format!("team:{team}"));
+    if person.user == state.owner || shared == Some(&SessionRole::Approve) {
+        return Ok(());
+    }
+    Err(Rejection::new(
+        ErrorCode::PermissionDenied,
+        "only its owner can share a session with a team",
+        format!(
+            "ask {} to run: aiex share session --with team:{team} --role approve",
+            state.owner
+        ),
+    ))
 }
 
 fn send(state: &State, mut request: Box<WorkerRequest>, read_at: Seq) -> Decided {
