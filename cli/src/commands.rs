@@ -132,6 +132,15 @@ use crate::invocation::Invocation;
 use crate::output;
 use clap::error::ErrorKind;
 
+/// True for a command that goes on for as long as somebody reads.
+pub(crate) const fn is_stream(command: &Command) -> bool {
+    match command {
+        Command::Chat(_) | Command::Attach(_) | Command::Watch(_) | Command::Serve(_) => true,
+        Command::Verify(VerifyWhat::Changes(args)) => args.watch,
+        _ => false,
+    }
+}
+
 /// Runs the command and says how it ended.
 #[allow(clippy::too_many_lines, reason = "a flat list, one arm for each verb")]
 pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Error> {

@@ -69,12 +69,13 @@ fn run() -> Exit {
             return error.exit();
         }
     };
-    let output = Output::new(
+    let mut output = Output::new(
         &environment,
         cli.global.json,
         cli.global.quiet,
         cli.global.no_color,
     );
+    output.outlasts_reader = !commands::is_stream(&cli.command);
     for told in cli.without_effect() {
         output.warn(&printable(&told));
     }

@@ -3,7 +3,7 @@
 //! A served request prints nothing: what it says travels to its client as a [`Responder`].
 //!
 //! Text that came from a model, a file or the network passes [`printable`] first, so that it cannot drive the
-//! terminal. A reader that goes away ends the program normally.
+//! terminal. When the reader goes away, a stream ends normally, and other commands finish unheard.
 
 pub(crate) mod served_reply;
 
@@ -41,6 +41,8 @@ pub(crate) struct Output {
     held: RefCell<Option<Vec<String>>>,
     /// The last piece of a result did not end its line, so a spinner would stick to it.
     is_in_line: Cell<bool>,
+    /// The exit code says how the work ended, so a closed stdout must not cut it short.
+    pub(crate) outlasts_reader: bool,
     /// Where everything goes instead, while a client is served.
     reply: Option<Responder>,
 }
@@ -63,6 +65,7 @@ impl Output {
             spinner: RefCell::new(None),
             held: RefCell::default(),
             is_in_line: Cell::default(),
+            outlasts_reader: false,
             reply: None,
         }
     }
@@ -81,6 +84,7 @@ impl Output {
             spinner: RefCell::new(None),
             held: RefCell::default(),
             is_in_line: Cell::default(),
+            outlasts_reader: false,
             reply: Some(reply),
         }
     }
@@ -109,13 +113,20 @@ impl Output {
             return Ok(());
         }
         self.is_in_line.set(false);
-        self.aside(|| write_out(&[text.as_bytes(), newline.as_bytes()]))
+        self.write(&[text.as_bytes(), newline.as_bytes()])
     }
 
     /// Prints a piece of a result as it is.
     pub(crate) fn piece(&self, bytes: &[u8]) -> Result<(), Error> {
         self.is_in_line.set(!bytes.ends_with(b"\n"));
-        self.aside(|| write_out(&[bytes]))
+        self.write(&[bytes])
+    }
+
+    fn write(&self, parts: &[&[u8]]) -> Result<(), Error> {
+        match self.aside(|| write_out(parts)) {
+            Err(Error::BrokenPipe) if self.outlasts_reader => Ok(()),
+            written => written,
+        }
     }
 
     /// Prints the JSON of the result: the only document, or the last line of a stream.

@@ -110,6 +110,9 @@ fn the_plain_mode_works_through_pipes_and_ends_with_them() -> Result<()> {
             && !said.contains('\u{1b}'),
         "{said}"
     );
+    // the loop waits until the reader is gone
+    shell(r#"(trap '' PIPE; while echo 2>&-; do :; done; "$AIEX_BINARY" run command --json false) | true"#)?
+        .expect(1)?;
     shell(r#""$AIEX_BINARY" chat --plain < <(yes /help) | head -1"#)?
         .expect(0)
         .map(drop)
