@@ -11,6 +11,7 @@ mod embeddings;
 mod harness;
 mod open_files;
 mod overload;
+mod plain_turns;
 mod priced_fields;
 mod provider_keys;
 mod sdk_matrix;

@@ -86,6 +86,12 @@ pub(crate) fn given_up(turn: &Turn, messages: &[Message], sorted: &Sorted) -> Op
 
 /// The arguments as they are meant, or why the call is not carried out.
 fn judged(turn: &Turn, name: &str, arguments: &str, tools: Tools) -> Result<String, String> {
+    // a denied approval would end the turn without an answer
+    if turn.task.ask_options().is_some_and(|it| it.answers_only)
+        && aiex_tool_calls::needs_approval(name)
+    {
+        return Err("there are no tools here.\nhint: answer from what you were given".to_owned());
+    }
     let only_reads = || {
         let meant = aiex_tool_calls::understood(name, arguments).unwrap_or_default();
         matches!(Tool::parse(name, &meant), Ok(Tool::RunCommand(command)) if command.only_reads())

@@ -143,6 +143,9 @@ impl LookUp<'_> {
                 options.situation
             );
         }
+        if options.answers_only {
+            text += "\nNo tool can run for this request. Answer from what you were given.";
+        }
         for command in &options.must_pass {
             text +=
                 &format!("\nWhen you have answered, Aiex runs this, and it must pass: {command}");

@@ -97,7 +97,9 @@ impl SmallModel {
     #[allow(clippy::unused_self, reason = "only a small model may be told")]
     pub(crate) fn how_to_change(self, task: &Task) -> Option<Shown> {
         let wanted = match task {
-            Task::Ask { text, options } => !options.plan && request_intent::asks_for_change(text),
+            Task::Ask { text, options } => {
+                options.may_change_files() && request_intent::asks_for_change(text)
+            }
             Task::CreateModule { dry_run, .. } => !dry_run,
             _ => false,
         };

@@ -43,6 +43,9 @@ pub struct AskOptions {
     /// Earlier turns left work that has not passed, so this one ends with a check. A node before 0.5.0 drops it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_unchecked_work: bool,
+    /// The caller has no working tree, and can approve nothing. A node before 0.5.0 drops it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub answers_only: bool,
 }
 
 /// Limits of one turn. Those of the node hold as well.
@@ -83,6 +86,11 @@ pub struct AttachedImage {
 }
 
 impl AskOptions {
+    /// False where the answer is only text.
+    pub const fn may_change_files(&self) -> bool {
+        !self.plan && !self.answers_only
+    }
+
     /// What also holds for the turns that go on from this one.
     #[must_use]
     pub fn lasting(&self) -> Self {

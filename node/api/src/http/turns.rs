@@ -123,7 +123,7 @@ async fn begin(
             return Err(refusal);
         }
     };
-    let question: TurnRequest = serde_json::from_slice(&held.bytes).map_err(|error| {
+    let mut question: TurnRequest = serde_json::from_slice(&held.bytes).map_err(|error| {
         Refusal::invalid(
             format!("the question cannot be read: {error}"),
             "docs/serve-stdio.md describes the request format",
@@ -135,6 +135,9 @@ async fn begin(
             "only `ask` and `explain` work without a working tree",
             "use the aiex CLI for tasks that change files",
         ));
+    }
+    if let Task::Ask { options, .. } = &mut question.task {
+        options.answers_only = true;
     }
     let contract = Contract::new(endpoint.contract.clone(), &parts.headers)?;
     let conversation = contract.ask(question).await?;

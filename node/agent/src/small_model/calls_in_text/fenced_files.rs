@@ -80,7 +80,9 @@ impl AnswerFiles<'_> {
         let is_call = |block: &ContentBlock| matches!(block, ContentBlock::ToolUse { .. });
         let request = match self.task {
             _ if content.iter().any(is_call) => return (content, Vec::new()),
-            Task::Ask { text, options } if !options.plan && asks_for_change(text) => text,
+            Task::Ask { text, options } if options.may_change_files() && asks_for_change(text) => {
+                text
+            }
             Task::CreateModule { dry_run: false, .. } => "",
             _ => return (content, Vec::new()),
         };
