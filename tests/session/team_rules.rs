@@ -17,6 +17,9 @@ fn rules_and_skills_are_found_and_named() -> Result<()> {
         ("api/.rules/team.md", "\u{feff}Use pipes.\r\n"),
         ("api/mix.exs", ""),
         ("api/lib/web/AGENTS.md", "Only when needed."),
+        ("api/lib/web/CLAUDE.md", "Only when needed, too."),
+        ("api/lib/db/AGENTS.md", "Only when needed."),
+        ("api/lib/db/CLAUDE.md", "Only when needed."),
         ("api/deps/ash/usage-rules.md", "Only when needed."),
         ("api/.claude/skills/release/SKILL.md", skill),
     ] {
@@ -25,7 +28,7 @@ fn rules_and_skills_are_found_and_named() -> Result<()> {
     let api = world.project.join("api");
     std::os::unix::fs::symlink(".rules/team.md", api.join("AGENTS.md"))?;
     let said = world.cli_in(&api)?.run(ASK)?.transcript();
-    let named = "rules: ../CLAUDE.md, ../.rules/more.md, .rules/team.md, rules of directories (1), \
+    let named = "rules: ../CLAUDE.md, ../.rules/more.md, .rules/team.md, rules of directories (3), \
                  rules of dependencies (1), skills (1)\n";
     ensure!(said.contains(named), "{said}");
     let shown = world.model.as_ref().context("a model")?.requests()[0].to_string();
@@ -34,6 +37,7 @@ fn rules_and_skills_are_found_and_named() -> Result<()> {
         "Contexts stay apart.",
         r"## .rules/team.md\n\nUse pipes.\n",
         "- lib/web/AGENTS.md",
+        "- lib/web/CLAUDE.md",
         "- deps/ash/usage-rules.md",
         "- .claude/skills/release/SKILL.md: Cuts a release",
     ] {

@@ -88,14 +88,15 @@ impl ProjectIndex {
         read.collect()
     }
 
-    /// The paths of the rules of directories below the top.
+    /// The paths of the rules of directories below the top, without a `CLAUDE.md` that is a copy of its `AGENTS.md`.
     #[must_use]
     pub fn rules_below(&self) -> Vec<String> {
         let [first, second] = RULE_FILE_NAMES;
         let counts = |path: &&str| {
             path.rsplit_once('/').is_some_and(|(directory, name)| {
-                name == first
-                    || name == second && self.file(&format!("{directory}/{first}")).is_none()
+                let is_copy =
+                    || self.version(&format!("{directory}/{first}")) == self.version(path);
+                name == first || name == second && !is_copy()
             })
         };
         self.paths().filter(counts).map(str::to_owned).collect()
