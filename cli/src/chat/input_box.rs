@@ -208,7 +208,7 @@ impl Prompt {
             for _ in self.word().chars() {
                 self.area.delete_char();
             }
-            self.area.insert_str(format!("{name} "));
+            self.area.insert_str(name.replace(' ', "\\ ") + " ");
         }
     }
 
@@ -270,6 +270,7 @@ mod tests {
                 "lib/shop/cart.ex",
                 "lib/shop/price.ex",
                 "test/cart_test.exs",
+                "docs/two words.md",
             ]
             .map(str::to_owned)
             .to_vec(),
@@ -286,6 +287,9 @@ mod tests {
         assert_eq!(prompt.candidates()[0].0, "@lib/shop/cart.ex");
         prompt.key(KeyEvent::from(KeyCode::Tab));
         assert_eq!(prompt.text(), "what is in @lib/shop/cart.ex ");
+        let mut prompt = typed("@twow");
+        prompt.key(KeyEvent::from(KeyCode::Tab));
+        assert_eq!(prompt.text(), r"@docs/two\ words.md ");
         assert!(typed("a @zz").candidates().is_empty());
         assert_eq!(typed("/und").candidates()[0].0, "/undo");
         assert!(typed("a /und").candidates().is_empty());
