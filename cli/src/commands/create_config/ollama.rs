@@ -36,7 +36,8 @@ pub(super) fn base_url(variable: &str) -> String {
 /// The newest first; none when the server does not answer.
 pub(super) fn chat_models(base_url: &str) -> Vec<ChatModel> {
     let _installed_before = rustls::crypto::ring::default_provider().install_default();
-    let Ok(client) = Client::builder().timeout(ANSWER_WITHIN).no_proxy().build() else {
+    let builder = Client::builder().redirect(reqwest::redirect::Policy::none());
+    let Ok(client) = builder.timeout(ANSWER_WITHIN).no_proxy().build() else {
         return Vec::new();
     };
     let tags = answer(client.get(format!("{base_url}/api/tags")));

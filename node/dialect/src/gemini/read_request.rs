@@ -183,7 +183,8 @@ fn tools(text: &str, tools: &mut Vec<Tool>) -> Result<(), Error> {
         function.finish(SELF)?;
     }
     for (name, value) in fields.rest() {
-        let value = Json::parse(&format!("{{\"{name}\":{value}}}"))?;
+        let name = serde_json::Value::from(&*name);
+        let value = Json::parse(&format!("{{{name}:{value}}}"))?;
         tools.push(Tool::Other {
             dialect: SELF,
             value,
