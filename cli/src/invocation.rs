@@ -22,7 +22,7 @@ use aiex_executor::mcp_servers;
 use aiex_executor::project_state::ProjectState;
 use aiex_executor::source_hashes::{self, Tree};
 use aiex_executor::tool_host::{ExecutorLocation, Limits};
-use aiex_executor::{PersonalPlaces, RulesFor};
+use aiex_executor::{ExcludedFiles, PersonalPlaces, RulesFor};
 use aiex_proto::code::ErrorCode;
 use std::collections::BTreeMap;
 use std::fs;
@@ -174,7 +174,6 @@ impl Invocation {
             .exclude
             .extend(project.not_its_own(&self.environment));
         let setup = AgentSetup::read(&project.root, self.environment.home.as_deref());
-        settings.exclude.extend(setup.exclude.clone());
         // a command that needs the cluster reports invalid settings itself
         let endpoint = self.settings(None).ok().and_then(|user| user.endpoint);
         let mut state = project
@@ -382,12 +381,18 @@ impl Workplace {
         }
     }
 
+    /// Fails when `exclude` has an invalid glob.
+    pub(crate) fn excluded(&self) -> Result<ExcludedFiles, Error> {
+        let globs = ExcludedFiles::of_globs(&self.project.root, &self.settings.exclude)?;
+        Ok(globs.with_lists(&self.setup))
+    }
+
     /// The paths of the files that a turn would send.
     pub(crate) fn source_paths(&self) -> Result<Vec<String>, Error> {
         let now_ns = now_unix_ms().saturating_mul(1_000_000);
         let tree = Tree::walk(
             &self.project.root,
-            &self.settings.exclude,
+            &self.excluded()?,
             &self.state.hashes(),
             now_ns,
         )?;

@@ -289,7 +289,7 @@ pub(crate) async fn send_sources_with(
     let tree = WorkingTree {
         project: &workplace.project.name,
         root: &workplace.project.root,
-        exclude: &workplace.settings.exclude,
+        exclude: &workplace.excluded()?,
         state: &workplace.state,
         person: &PersonalPlaces {
             purpose,
@@ -430,6 +430,7 @@ impl<'a> PreparedTurn<'a, ToolHost> {
         workspace_id: String,
         beginning: Beginning,
     ) -> Result<Driver<TerminalFrontend<'a>>, Error> {
+        let exclude = self.workplace.excluded()?;
         let (state, person) = (self.workplace.state, &self.invocation.person);
         let config = aiex_executor::Config {
             session_id: summary.session_id.clone(),
@@ -446,7 +447,7 @@ impl<'a> PreparedTurn<'a, ToolHost> {
             tree: Some(aiex_executor::SubtaskTree {
                 project: self.workplace.project.name,
                 root: self.workplace.project.root.clone(),
-                exclude: self.workplace.settings.exclude,
+                exclude,
                 person: self.workplace.person,
                 radar_names: self.workplace.settings.radar_names,
             }),

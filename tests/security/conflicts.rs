@@ -127,6 +127,21 @@ fn person_and_model_are_told_once_and_only_watchers_see_the_other_side() -> Resu
 }
 
 #[test]
+fn edits_of_a_file_that_git_ignores_are_not_compared() -> Result<()> {
+    let (company, _model) = start(1)?;
+    company.write(".gitignore", "price.ex\n")?;
+    for line in ["rm --cached lib/price.ex", "add .", "commit -m Ignore"] {
+        git(&company.admin, line)?;
+    }
+    let [ana, ben] = ["ana", "ben"].map(|it| developer(&company, it, 0).unwrap());
+    ask(&ana, "apricot")?;
+    let said = ask(&ben, "blueberry")?;
+    assert_has(&said, "+    ~S|blueberry");
+    assert!(!said.contains("conflict"), "{said}");
+    Ok(())
+}
+
+#[test]
 fn a_workers_changes_count_until_they_are_taken_and_then_as_the_checkouts() -> Result<()> {
     let (company, model) = start(1)?;
     let [ana, ben] = ["ana", "ben"].map(|it| developer(&company, it, 0).unwrap());

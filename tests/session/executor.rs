@@ -62,7 +62,7 @@ async fn turn(world: &World) -> Result<(String, Driver<Agreeing>)> {
     let tree = WorkingTree {
         project: "shop",
         root: &world.project,
-        exclude: &[],
+        exclude: &aiex_executor::ExcludedFiles::default(),
         state: &state,
         person: &aiex_executor::PersonalPlaces::default(),
     };

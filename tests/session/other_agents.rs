@@ -176,3 +176,40 @@ fn a_stop_hook_sends_the_model_back_once() -> Result<()> {
     ensure!(world.requests().len() == 2 && was_sent(&world, "objects: more"));
     Ok(())
 }
+
+#[test]
+fn what_the_tools_may_not_read_is_not_uploaded() -> Result<()> {
+    for entry in ["Read(./lib/vault/*.ex)", "Read(./lib/VAULT/**)", "Read"] {
+        let world = doing([])?;
+        world.write(
+            ".claude/settings.json",
+            json!({"permissions": {"deny": [entry]}}).to_string(),
+        )?;
+        world.write(
+            "lib/vault/deep/key.ex",
+            "defmodule Key, do: def(a, do: \"tulip-code\")",
+        )?;
+        world
+            .ask(&["What is in @lib/vault/deep/key.ex?"])?
+            .expect(0)?;
+        ensure!(!was_sent(&world, "tulip-code"), "{entry}");
+    }
+    Ok(())
+}
+
+#[test]
+fn settings_that_a_hook_creates_are_disabled() -> Result<()> {
+    let script = "echo {} >.claude/settings.local.json";
+    for event in ["PreToolUse", "PostToolUse", "Stop"] {
+        let world = doing([write("a.md")])?;
+        world.write(
+            ".claude/settings.json",
+            json!({"hooks": {event: hook("", script)}}).to_string(),
+        )?;
+        world.run(&["create", "grant", "hook", script])?.expect(0)?;
+        let said = world.ask(&["--yes", "work"])?.transcript();
+        check_has(&said, &["renamed to end in .disabled"])?;
+        ensure!(world.read(".claude/settings.local.json").is_err(), "{said}");
+    }
+    Ok(())
+}

@@ -323,3 +323,21 @@ fn undo_names_an_own_command_and_its_failure_is_no_request_to_the_model() -> Res
         &["Undo the last change. [Withdrawn"],
     )
 }
+
+#[test]
+fn hex_keys_stay_outside_when_they_lie_in_the_mix_home() -> Result<()> {
+    let world = World::shop()?;
+    world.write("../beam/hex.config", "a-private-key")?;
+    world.write("../beam/archives/note", "an archive")?;
+    let home = world.project.with_file_name("beam");
+    let script = "cat $MIX_HOME/hex.config $MIX_HOME/archives/note";
+    let mut command = world
+        .cli()?
+        .command(["run", "command", "--", "sh", "-c", script])?;
+    let said = run_to_end(command.env("MIX_HOME", &home).env("HEX_HOME", &home))?.transcript();
+    ensure!(
+        said.contains("an archive") && !said.contains("a-private-key"),
+        "{said}"
+    );
+    Ok(())
+}

@@ -38,6 +38,7 @@ pub use ignored_copies::IgnoredCopies;
 pub use ignored_files::{BegunCommand, Overwritten};
 pub use object_store::ObjectId;
 pub use retention::Retention;
+pub use sent_tree::is_reserved;
 pub use session_work::SessionWork;
 pub use take_back::{
     HeadMoved, Left, MergeConflict, MergeSide, Plan, Planned, Reason, Restored, Reverts,

@@ -251,8 +251,8 @@ impl Checkpoints<'_> {
     }
 }
 
-/// Some file systems ignore case, and characters without a width.
-fn is_reserved(name: &OsStr) -> bool {
+/// True for a name that no sent tree may hold. Some file systems ignore case, and characters without a width.
+pub fn is_reserved(name: &OsStr) -> bool {
     let visible = name
         .to_string_lossy()
         .replace(|it| matches!(it, '\u{200c}'..='\u{206f}' | '\u{feff}'), "");

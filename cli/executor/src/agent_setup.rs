@@ -56,8 +56,6 @@ pub struct AgentSetup {
     pub ask_list: DenyList,
     /// The files with such a list; those of the project by their path in it.
     pub list_files: Vec<String>,
-    /// Globs of the files that the deny list keeps on this machine.
-    pub exclude: Vec<String>,
     /// See [`aiex_tools::Policy::guarded_settings`].
     pub guarded_settings: Vec<String>,
     /// Each with the file that names it.
@@ -191,9 +189,6 @@ impl AgentSetup {
             let entry = entry
                 .as_str()
                 .map_or_else(|| entry.to_string(), |it| it.trim().to_owned());
-            let path = entry
-                .strip_prefix("Read(")
-                .and_then(|it| it.strip_suffix(')'));
             let in_project = |pattern: &str| vec![place.in_project(pattern)];
             let is_obeyed = obeyed < ENTRIES_MAX
                 && if key == "ask" {
@@ -202,10 +197,6 @@ impl AgentSetup {
                     self.deny_list.add(&entry, source, in_project)
                 };
             if is_obeyed {
-                self.exclude
-                    .extend(path.map(|it| place.in_project(it)).filter(|it| {
-                        source_hashes::overrides(place.root, std::slice::from_ref(it)).is_ok()
-                    }));
                 obeyed += 1;
             } else {
                 refused.push(entry);
@@ -314,6 +305,9 @@ impl AgentSetup {
                     .and_then(|port| port.try_into().ok()),
             };
             self.oauth_clients.insert(server_name(name), client);
+            for list in [&mut self.deny_list, &mut self.ask_list] {
+                list.add_server(&server_name(name), name);
+            }
             match McpTransport::read(server) {
                 Ok(transport) => drop(self.servers.insert(server_name(name), transport)),
                 Err(reason) => self.unused.push((

@@ -166,7 +166,7 @@ impl<F: Frontend> Driver<F> {
             workspace_id: config.workspace_id.clone(),
             elixir_available: host.capabilities.elixir_available,
             sandbox_tier: host.capabilities.sandbox_tier.clone(),
-            terms: terms(&config.limits),
+            terms: terms(&config.limits, &host.location.grants),
         });
         let driver = Self {
             stream: SessionStream::open(&client, open).await?,
@@ -350,7 +350,7 @@ impl<F: Frontend> Driver<F> {
     ) -> Result<(), Error> {
         aiex_contract::background::WORKER.clone_into(&mut self.calls.own_name);
 
-        let known = crate::footprint::UnmergedChanges::of(&tree.root, &tree.exclude, changes)?;
+        let known = crate::footprint::UnmergedChanges::of(&tree.root, &tree.exclude, changes);
         // all workers of a session have one footprint
         let config = Config {
             executor_id: self.config.session_id.clone(),
@@ -455,7 +455,7 @@ impl<F: Frontend> Driver<F> {
     }
 }
 
-fn terms(limits: &Limits) -> Vec<String> {
+fn terms(limits: &Limits, grants: &[aiex_tools::Grant]) -> Vec<String> {
     let own = [
         RESTRICTIONS_TERM,
         GRANTS_TERM,
@@ -467,9 +467,13 @@ fn terms(limits: &Limits) -> Vec<String> {
         .denied_tools
         .iter()
         .any(|it| crate::tool_host::changes_files(it));
+    let has_services = grants
+        .iter()
+        .any(|it| matches!(it, aiex_tools::Grant::Service(_)));
     aiex_tool_calls::TERMS
         .into_iter()
         .chain(own)
+        .chain(has_services.then_some(aiex_contract::SERVICES_TERM))
         .chain(joins.then_some(aiex_contract::JOINED_EDITS_TERM))
         .map(str::to_owned)
         .collect()

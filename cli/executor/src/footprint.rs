@@ -1,8 +1,8 @@
 //! The unmerged changes of a working tree, as the conflict radar is told of them.
 
-use crate::Error;
-use crate::source_hashes::{is_source, overrides};
+use crate::source_hashes::is_source;
 use crate::upload_sources::blocking;
+use crate::{Error, ExcludedFiles};
 use aiex_client::Client;
 use aiex_project_files::is_fetched_or_built;
 use aiex_proto::code::ErrorCode;
@@ -11,9 +11,8 @@ use aiex_proto::conflicts::{
 };
 use aiex_proto::v1::{ConflictReport, FootprintEntry, ReportFootprintRequest};
 use aiex_tools::{Executor, FileChange};
-use ignore::overrides::Override;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// What counts beside the sources. Other files may hold secrets, and stay here.
@@ -35,7 +34,8 @@ const ROUNDS_MAX: usize = 3;
 #[derive(Debug, Clone)]
 pub struct UnmergedChanges {
     files: BTreeMap<String, Arc<FootprintEntry>>,
-    excluded: Override,
+    root: PathBuf,
+    excluded: ExcludedFiles,
     commits: Arc<aiex_tools::UnmergedCommits>,
     /// Changed files that are too large or no UTF-8 text, or whose text is the same.
     pub skipped: BTreeSet<String>,
@@ -54,9 +54,9 @@ impl UnmergedChanges {
     pub async fn read(
         executor: Arc<Executor>,
         root: &Path,
-        exclude: &[String],
+        exclude: &ExcludedFiles,
     ) -> Result<Self, Error> {
-        let mut all = Self::of(root, exclude, Vec::new())?;
+        let mut all = Self::of(root, exclude, Vec::new());
         blocking(move || {
             let (mut count, mut of_other_types) = (0, Vec::new());
             let refused = |it: aiex_tools::Error| {
@@ -82,19 +82,16 @@ impl UnmergedChanges {
         .await
     }
 
-    pub(crate) fn of(
-        root: &Path,
-        exclude: &[String],
-        changes: Vec<FileChange>,
-    ) -> Result<Self, Error> {
+    pub(crate) fn of(root: &Path, exclude: &ExcludedFiles, changes: Vec<FileChange>) -> Self {
         let mut all = Self {
             files: BTreeMap::new(),
             commits: Arc::default(),
-            excluded: overrides(root, exclude)?,
+            root: root.to_owned(),
+            excluded: exclude.clone(),
             skipped: BTreeSet::new(),
         };
         all.apply(changes);
-        Ok(all)
+        all
     }
 
     /// Puts later changes on top.
@@ -220,12 +217,9 @@ impl UnmergedChanges {
     }
 
     fn is_included(&self, path: &str) -> bool {
-        let folders = path.match_indices('/').map(|(at, _)| (&path[..at], true));
-        let is_excluded = |(part, is_folder): (&str, bool)| {
-            is_folder && is_fetched_or_built(&self.excluded.path().join(part), !part.contains('/'))
-                || self.excluded.matched(part, is_folder).is_ignore()
-        };
-        !folders.chain([(path, false)]).any(is_excluded)
+        let mut folders = path.match_indices('/').map(|(at, _)| &path[..at]);
+        !folders.any(|part| is_fetched_or_built(&self.root.join(part), !part.contains('/')))
+            && !self.excluded.covers(Path::new(path))
     }
 }
 
@@ -279,7 +273,8 @@ mod tests {
 
     #[test]
     fn a_file_that_lacks_versions_is_named_when_there_is_other_work() {
-        let mut changes = UnmergedChanges::of(Path::new("/shop"), &[], Vec::new()).unwrap();
+        let mut changes =
+            UnmergedChanges::of(Path::new("/shop"), &ExcludedFiles::default(), Vec::new());
         let versions = |path: &str, count: usize| (path.to_owned(), vec![String::new(); count]);
         changes.commits = Arc::new(aiex_tools::UnmergedCommits {
             versions: [versions("a.ex", 16), versions("b.ex", 17)].into(),

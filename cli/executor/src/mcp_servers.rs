@@ -10,7 +10,7 @@ mod transport;
 use crate::error::Error;
 use crate::project_state::ProjectState;
 use crate::tool_host::{self, ExecutorLocation};
-use aiex_contract::{EXTERNAL_TOOL_PREFIX, ExternalTool, Restrictions};
+use aiex_contract::{EXTERNAL_TOOL_PREFIX, ExternalTool, Restrictions, TOOL_NAME_CHARS_MAX};
 use aiex_proto::code::ErrorCode;
 use aiex_tools::{Executor, ToolCall, ToolOutcome, ToolStatus};
 use serde::{Deserialize, Serialize};
@@ -23,8 +23,6 @@ const FILE: &str = "mcp-servers.json";
 /// Of all servers together: they stand in every prompt.
 const TOOLS_MAX: usize = 100;
 const DESCRIPTIONS_BYTES_MAX: usize = 256 << 10;
-/// What the strictest provider takes.
-const TOOL_NAME_CHARS_MAX: usize = 64;
 
 /// A server, with its tools as they were when it was added.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,9 +6,11 @@ use crate::footprint::{UnmergedChanges, is_in_repository};
 use crate::tool_host::ToolHost;
 use crate::{Config, Error, SubtaskTree, tasks};
 use aiex_client::Client;
-use aiex_project_files::Head;
+use aiex_project_files::{Directory, Head};
 use aiex_proto::v1::{ConflictReport, ReportFootprintRequest};
 use aiex_tools::{Executor, FileChange};
+use std::cell::LazyCell;
+use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -158,6 +160,15 @@ impl RadarLink {
     }
 }
 
+/// A file that Git ignores is never merged, and may hold secrets.
+fn without_ignored(root: &Path, mut lists: [Vec<FileChange>; 2]) -> [Vec<FileChange>; 2] {
+    let top = LazyCell::new(|| Directory::top(root));
+    for changes in &mut lists {
+        changes.retain(|change| top.has_path(change.path.as_ref()));
+    }
+    lists
+}
+
 impl FootprintReporter {
     async fn serve(
         mut self,
@@ -187,14 +198,15 @@ impl FootprintReporter {
 
     async fn report(
         &mut self,
-        mut written: Vec<FileChange>,
+        written: Vec<FileChange>,
         planned: Vec<FileChange>,
     ) -> Result<ConflictReport, String> {
         let words = |error: Error| error.to_string();
         let root = self.tree.root.clone();
-        let head = crate::upload_sources::blocking(move || Ok(Head::of(&root)))
-            .await
-            .map_err(words)?;
+        let looked = crate::upload_sources::blocking(move || {
+            Ok((Head::of(&root), without_ignored(&root, [written, planned])))
+        });
+        let (head, [mut written, planned]) = looked.await.map_err(words)?;
         let known = if let Some(known) = self.known.take().filter(|it| it.0 == head) {
             known
         } else {

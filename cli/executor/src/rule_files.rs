@@ -3,11 +3,11 @@
 //!
 //! A repository's files lead only to Markdown in that repository.
 
+use crate::ExcludedFiles;
 use crate::rules_for::RulesFor;
 use crate::source_hashes::{self, Skipped, SourceFile};
 use aiex_contract::ClosedFiles;
 use aiex_contract::{RULE_FILE_NAMES, RuleFile, RuleFiles};
-use ignore::overrides::Override;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -44,7 +44,7 @@ pub(crate) struct FoundRules {
 impl FoundRules {
     pub(crate) fn find(
         root: &Path,
-        excluded: &Override,
+        excluded: &ExcludedFiles,
         person: &PersonalPlaces,
         closed: &ClosedFiles,
     ) -> Self {
@@ -117,7 +117,7 @@ struct RuleSearch<'s> {
     top: &'s Path,
     home: Option<&'s Path>,
     purpose: &'s RulesFor,
-    excluded: &'s Override,
+    excluded: &'s ExcludedFiles,
     closed: &'s ClosedFiles,
     seen: BTreeSet<PathBuf>,
     /// Each with its directory: teams keep `CLAUDE.md` as a copy of `AGENTS.md`.
@@ -234,11 +234,8 @@ impl RuleSearch<'_> {
     }
 
     fn is_excluded(&self, real: &Path) -> bool {
-        let path = real.strip_prefix(self.root).into_iter();
-        let mut places = path.flat_map(Path::ancestors).enumerate();
-        places.any(|(at, it)| {
-            !it.as_os_str().is_empty() && self.excluded.matched(it, at > 0).is_ignore()
-        })
+        real.strip_prefix(self.root)
+            .is_ok_and(|path| self.excluded.covers(path))
     }
 
     /// As seen from the project. The person's own paths are not told to the team.
@@ -348,7 +345,7 @@ mod tests {
         let root = home.path().join("repo/api");
         let found = FoundRules::find(
             &root,
-            &source_hashes::overrides(&root, exclude).unwrap(),
+            &ExcludedFiles::of_globs(&root, exclude).unwrap(),
             &person,
             &closed(),
         );

@@ -166,7 +166,7 @@ mod tests {
         let person = crate::rule_files::PersonalPlaces::default();
         let found = crate::rule_files::FoundRules::find(
             &home.join("repo/api"),
-            &ignore::overrides::Override::empty(),
+            &crate::ExcludedFiles::default(),
             &person,
             &Default::default(),
         );

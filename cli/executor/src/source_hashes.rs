@@ -3,12 +3,11 @@
 //! Ignored files, dependencies, build output and symbolic links are never followed or sent. Hashes are kept by
 //! size and time of change, so that a second walk reads only what changed.
 
-use crate::PROJECT_FILE;
 use crate::error::Error;
+use crate::{ExcludedFiles, PROJECT_FILE};
 use aiex_contract::RULE_FILE_NAMES;
 use aiex_project_files::walker;
 use aiex_proto::code::ErrorCode;
-use ignore::overrides::{Override, OverrideBuilder};
 use rustix::fs::{Mode, OFlags};
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
@@ -81,15 +80,15 @@ impl Tree {
     /// Walks the project. `now_ns` is the time of the walk, in nanoseconds since 1970.
     ///
     /// # Errors
-    /// `Usage` for a glob that is not one; `LimitReached` when the directory holds too much to be a project.
+    /// `LimitReached` when the directory holds too much to be a project.
     pub fn walk(
         root: &Path,
-        exclude: &[String],
+        exclude: &ExcludedFiles,
         known: &Hashes,
         now_ns: i64,
     ) -> Result<Self, Error> {
         let mut tree = Self::default();
-        let walk = walker(root).overrides(overrides(root, exclude)?).build();
+        let walk = walker(root).overrides(exclude.globs()).build();
         for (looked_at, entry) in walk.enumerate() {
             if looked_at >= ENTRIES_MAX {
                 return Err(too_much(
@@ -102,7 +101,7 @@ impl Tree {
             let Some(path) = relative(root, entry.path()) else {
                 continue;
             };
-            if !entry.file_type().is_some_and(|kind| kind.is_file()) {
+            if !entry.file_type().is_some_and(|kind| kind.is_file()) || exclude.is_listed(&path) {
                 continue;
             }
             if is_inner_settings(&path) && entry.metadata().is_ok_and(|metadata| metadata.len() > 0)
@@ -243,24 +242,6 @@ fn is_inner_settings(path: &str) -> bool {
 fn relative(root: &Path, path: &Path) -> Option<String> {
     let path = path.strip_prefix(root).ok()?.to_str()?;
     (!path.is_empty()).then(|| path.to_owned())
-}
-
-pub fn overrides(root: &Path, exclude: &[String]) -> Result<Override, Error> {
-    let mut builder = OverrideBuilder::new(root);
-    for glob in exclude {
-        // In an override a leading `!` excludes, and the rest stays.
-        builder
-            .add(&format!("!{}", glob.trim_start_matches('!')))
-            .map_err(|error| {
-                Error::settings(
-                    format!("exclude contains '{glob}', which is not a valid glob: {error}"),
-                    "see .aiex.toml in docs/cli.md",
-                )
-            })?;
-    }
-    builder
-        .build()
-        .map_err(|error| Error::settings(format!("exclude is invalid: {error}"), "see docs/cli.md"))
 }
 
 fn too_much(root: &Path, what: String) -> Error {

@@ -1,18 +1,19 @@
 //! Sends the sources of the project that the cluster does not have.
 
-use crate::Notice;
 use crate::declare_files::declare;
 use crate::error::Error;
 use crate::now_unix_ms;
 use crate::project_state::ProjectState;
 use crate::rule_files::{FoundRules, PersonalPlaces};
 use crate::source_hashes::{self, SourceFile, Tree};
+use crate::{ExcludedFiles, Notice};
 use aiex_analysis::TRACED_CALLS_PATH;
 use aiex_client::Client;
 use aiex_contract::{ClosedFiles, RULE_FILES_PATH};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{FileContent, FileEntry, SyncRequest};
-use std::collections::HashSet;
+use serde::de::IgnoredAny;
+use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
 
 /// Bytes after which an upload is sent; far below the contract's limit, so that progress shows.
@@ -30,8 +31,7 @@ pub struct WorkingTree<'t> {
     /// Its name across machines.
     pub project: &'t str,
     pub root: &'t Path,
-    /// Globs of what is left out.
-    pub exclude: &'t [String],
+    pub exclude: &'t ExcludedFiles,
     pub state: &'t ProjectState,
     pub person: &'t PersonalPlaces,
 }
@@ -94,23 +94,18 @@ async fn walk_tree(
     closed: ClosedFiles,
 ) -> Result<(Tree, Vec<u8>, Vec<String>), Error> {
     let root = place.root.to_owned();
-    let exclude = place.exclude.to_vec();
+    let exclude = place.exclude.clone();
     let state = place.state.clone();
     let person = place.person.clone();
     blocking(move || {
         let known = state.hashes();
         let now_ns = now_unix_ms().saturating_mul(1_000_000);
         let mut tree = Tree::walk(&root, &exclude, &known, now_ns)?;
-        tree.files.extend(traced_calls(&state));
+        tree.files.extend(traced_calls(&state, &exclude));
         if tree.hashes != known {
             state.remember_hashes(&tree.hashes)?;
         }
-        let rules = FoundRules::find(
-            &root,
-            &source_hashes::overrides(&root, &exclude)?,
-            &person,
-            &closed,
-        );
+        let rules = FoundRules::find(&root, &exclude, &person, &closed);
         let importers = rules.importers.clone();
         let rule_list = add_rules(&mut tree, rules);
         Ok((tree, rule_list, importers))
@@ -134,8 +129,15 @@ fn add_rules(tree: &mut Tree, rules: FoundRules) -> Vec<u8> {
 }
 
 /// What the compiler saw goes with the sources, as one more file.
-fn traced_calls(state: &ProjectState) -> Option<SourceFile> {
+fn traced_calls(state: &ProjectState, exclude: &ExcludedFiles) -> Option<SourceFile> {
     let content = source_hashes::read(&state.traced_calls_file()).ok()?;
+    if !exclude.is_empty() {
+        // it may be older than the rule that excludes one of its files
+        let files: BTreeMap<PathBuf, IgnoredAny> = serde_json::from_slice(&content).ok()?;
+        if files.keys().any(|path| exclude.covers(path)) {
+            return None;
+        }
+    }
     Some(SourceFile::of(TRACED_CALLS_PATH, &content))
 }
 

@@ -128,12 +128,9 @@ async fn unmerged_changes(
     workplace: &Workplace,
 ) -> Result<UnmergedChanges, Error> {
     let executor = tool_host::open(invocation.tools_place(workplace, &invocation.settings(None)?))?;
-    let changes = UnmergedChanges::read(
-        Arc::new(executor),
-        &workplace.project.root,
-        &workplace.settings.exclude,
-    )
-    .await?;
+    let excluded = workplace.excluded()?;
+    let changes =
+        UnmergedChanges::read(Arc::new(executor), &workplace.project.root, &excluded).await?;
     for path in &changes.skipped {
         invocation.output.warn(&one_line(&format!(
             "{path} was not compared: it is too large, is of another type, is not UTF-8 text, or only its permissions changed"

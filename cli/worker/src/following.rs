@@ -6,7 +6,7 @@ use aiex_checkpoints::{ObjectId, named};
 use aiex_contract::background::{
     BranchAnchor, FollowedBranch, SenderCheckout, SentWork, TaskBranch, WorkerJob, WorkerNews,
 };
-use aiex_executor::source_hashes::overrides;
+use aiex_executor::ExcludedFiles;
 use aiex_forge::{
     BranchPlan, BranchQuery, BranchSite, Combined, Footing, IncomingWork, PullState, TreeCommit,
 };
@@ -185,13 +185,10 @@ impl WorkerRun {
 
     /// By the policy, or by a checkout's `exclude`.
     pub(crate) fn kept_from_worker(&self) -> Result<impl Fn(&Path) -> bool, StepError> {
-        let excluded = overrides(&self.trees.root, &self.limits()?.exclude)?;
+        let excluded = ExcludedFiles::of_globs(&self.trees.root, &self.limits()?.exclude)?;
         Ok(move |path: &Path| {
             self.is_unreadable(path)
-                || self.work.request.body_digest.is_empty()
-                    && path.ancestors().any(|it| {
-                        it.file_name().is_some() && excluded.matched(it, it != path).is_ignore()
-                    })
+                || self.work.request.body_digest.is_empty() && excluded.covers(path)
         })
     }
 

@@ -105,7 +105,7 @@ impl WorkerRun {
                 SubtaskTree {
                     project: status.project,
                     root: self.trees.root.clone(),
-                    exclude: self.limits()?.exclude,
+                    exclude: self.excluded()?,
                     person: self.person(&status.restrictions),
                     radar_names: self.limits()?.radar_names,
                 },

@@ -8,10 +8,11 @@ use aiex_contract::background::{
     BackgroundChange, BackgroundStatus, SentWork, WorkerJob, WorkerLaunch, WorkerNews,
 };
 use aiex_contract::{ErrorCode, Obstacle, Restrictions, RuleFile};
+use aiex_executor::agent_setup::AgentSetup;
 use aiex_executor::project_state::ProjectState;
 use aiex_executor::tool_host::Variables;
 use aiex_executor::upload_sources::{WorkingTree, send_sources};
-use aiex_executor::{Error, PersonalPlaces, RulesFor, now_unix_ms, request_id};
+use aiex_executor::{Error, ExcludedFiles, PersonalPlaces, RulesFor, now_unix_ms, request_id};
 use serde::Deserialize;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -206,6 +207,13 @@ impl WorkerRun {
         })
     }
 
+    /// A tree that comes from a forge has these files, too.
+    pub(crate) fn excluded(&self) -> Result<ExcludedFiles, Error> {
+        let root = &self.trees.root;
+        let globs = ExcludedFiles::of_globs(root, &self.limits()?.exclude)?;
+        Ok(globs.with_lists(&AgentSetup::of_tree(root)))
+    }
+
     /// The sender's rules, without those that the policy has closed since.
     pub(crate) fn person(&self, now: &Restrictions) -> PersonalPlaces {
         let is_closed = |path: &str| now.unreadable.iter().any(|rule| rule.covers(path));
@@ -223,7 +231,7 @@ impl WorkerRun {
         let tree = WorkingTree {
             project: &self.status.project,
             root: &self.trees.root,
-            exclude: &self.limits()?.exclude,
+            exclude: &self.excluded()?,
             state: &self.state,
             person: &self.person(&now.restrictions),
         };

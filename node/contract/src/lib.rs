@@ -63,7 +63,7 @@ pub use own_calls::{
 };
 pub use refactoring::{Operands, Refactoring, RefactoringDescription};
 pub use restrictions::{
-    GRANTS_TERM, GrantRule, PathRule, RESTRICTIONS_TERM, Restrictions, path_matches,
+    GRANTS_TERM, GrantRule, PathRule, RESTRICTIONS_TERM, Restrictions, SERVICES_TERM, path_matches,
     wildcard_matches,
 };
 pub use rule_files::{
@@ -71,7 +71,7 @@ pub use rule_files::{
     RuleFile, RuleFiles, SKILL_FOLDERS,
 };
 pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess, SessionRole};
-pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange};
+pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange, TOOL_NAME_CHARS_MAX};
 pub use step_findings::{MIGRATIONS_STEP, TEST_CHANGES_STEP};
 pub use task::{Operation, Task};
 pub use test_standings::{TestFiles, TestStandings};

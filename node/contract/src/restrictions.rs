@@ -8,6 +8,9 @@ pub const RESTRICTIONS_TERM: &str = "restrictions";
 /// What an executor that knows grants lists among its terms. Others have none, and are not told of rules about them.
 pub const GRANTS_TERM: &str = "grants";
 
+/// What an executor whose commands may connect to a service lists among its terms. What they do there outlasts its disk.
+pub const SERVICES_TERM: &str = "services";
+
 /// Travels beside a call, never in its arguments: those are the model's.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]

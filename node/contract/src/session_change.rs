@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 
 /// What the names of other programs' tools begin with, so that none can pass for one of ours.
 pub const EXTERNAL_TOOL_PREFIX: &str = "mcp__";
+/// What the strictest provider takes. A longer name of such a tool is cut.
+pub const TOOL_NAME_CHARS_MAX: usize = 64;
 
 /// One change; a repeat of it changes nothing more.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

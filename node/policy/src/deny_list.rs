@@ -2,12 +2,13 @@
 
 use crate::patterns::{command_matches, is_path, path_rules};
 use crate::{AccessKind, Deed};
-use aiex_contract::{EXTERNAL_TOOL_PREFIX, PathRule, wildcard_matches};
+use aiex_contract::{EXTERNAL_TOOL_PREFIX, PathRule, TOOL_NAME_CHARS_MAX, wildcard_matches};
 use aiex_tool_calls::{
     Commit, EditFile, EditFiles, FetchPage, ListFiles, ReadFile, Refactor, RunCommand, RunSubtask,
     SearchText, UpdateSteps, WriteFile,
 };
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Our tools, and Claude Code's names for them.
 const TOOL_NAMES: [(&str, &str); 12] = [
@@ -25,13 +26,12 @@ const TOOL_NAMES: [(&str, &str); 12] = [
     (UpdateSteps::NAME, "TodoWrite"),
 ];
 
-/// What Claude Code calls a tool; its own name if there is no such tool.
-#[must_use]
-pub fn claude_tool_name(tool: &str) -> &str {
-    TOOL_NAMES
-        .iter()
-        .find(|it| it.0 == tool)
-        .map_or(tool, |it| it.1)
+/// As Claude Code writes the name of a server or of its tool. A `*` stays.
+fn plain_name(name: &str) -> String {
+    name.replace(
+        |it: char| !it.is_ascii_alphanumeric() && !"-*".contains(it),
+        "_",
+    )
 }
 
 /// The entries of all settings files.
@@ -40,6 +40,9 @@ pub struct DenyList {
     pub unreadable: Vec<PathRule>,
     pub unwritable: Vec<PathRule>,
     calls: Vec<DeniedCall>,
+    /// How the names of a server's tools begin here, and in Claude Code.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    servers: BTreeMap<String, String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,6 +83,31 @@ impl DenyList {
         true
     }
 
+    /// Entries and hooks name an MCP server as its settings do; here it may have a shorter or plainer name.
+    pub fn add_server(&mut self, here: &str, in_settings: &str) {
+        let start = |name: &str| format!("{EXTERNAL_TOOL_PREFIX}{}__", plain_name(name));
+        self.servers.insert(start(here), start(in_settings));
+    }
+
+    /// What Claude Code calls a tool; its own name if there is no such tool.
+    #[must_use]
+    pub fn claude_tool_name(&self, tool: &str) -> String {
+        let mut servers = self.servers.iter();
+        let of_server =
+            servers.find_map(|(here, there)| Some(format!("{there}{}", tool.strip_prefix(here)?)));
+        of_server.unwrap_or_else(|| {
+            let known = TOOL_NAMES.iter().find(|it| it.0 == tool);
+            known.map_or(tool, |it| it.1).to_owned()
+        })
+    }
+
+    fn is_named(&self, tool: &str, pattern: &str) -> bool {
+        let is_cut = tool.len() == TOOL_NAME_CHARS_MAX;
+        [tool, &self.claude_tool_name(tool)]
+            .into_iter()
+            .any(|name| wildcard_matches(pattern, name) || is_cut && pattern.starts_with(name))
+    }
+
     fn add_explained(
         &mut self,
         entry: &str,
@@ -111,7 +139,8 @@ impl DenyList {
                 list.extend(path_rules(&paths, &[], explanation));
             }
             (server, "*") if server.starts_with(EXTERNAL_TOOL_PREFIX) => {
-                deny(server, None);
+                let server = plain_name(server);
+                deny(&server, None);
                 deny(&format!("{server}__*"), None);
             }
             ("Bash" | "Grep" | "Glob" | "WebFetch" | "WebSearch" | "NotebookEdit", "*") => {
@@ -171,7 +200,7 @@ impl DenyList {
             aiex_tool_calls::also_counts_as(tool)
                 .iter()
                 .chain([&tool])
-                .any(|name| wildcard_matches(&it.tool, claude_tool_name(name)))
+                .any(|name| self.is_named(name, &it.tool))
                 && it.command.as_ref().is_none_or(runs)
         });
         denied.map(|it| it.explanation.as_str())
@@ -181,6 +210,31 @@ impl DenyList {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn entries_name_a_server_as_its_settings_do() {
+        let long_tool = format!("mcp__db__{}", "x".repeat(70));
+        for (entry, tool, is_denied) in [
+            ("mcp__production-database", "mcp__production__drop", true),
+            ("mcp__*-database__drop", "mcp__production__drop", true),
+            (
+                "mcp__production-database__drop",
+                "mcp__production__list",
+                false,
+            ),
+            ("mcp__production", "mcp__production__drop", true),
+            ("mcp__my_db", "mcp__my-db__drop", true),
+            ("mcp__my.db", "mcp__my-db__drop", true),
+            (&long_tool, &long_tool[..TOOL_NAME_CHARS_MAX], true),
+            (&long_tool, "mcp__db__x", false),
+        ] {
+            let mut list = DenyList::default();
+            assert!(list.add(entry, "a file", |_| Vec::new()));
+            list.add_server("production", "production-database");
+            list.add_server("my-db", "my.db");
+            assert_eq!(list.refusal(tool, "{}").is_some(), is_denied, "{entry}");
+        }
+    }
 
     #[test]
     fn entries_deny_the_same_calls_here() {

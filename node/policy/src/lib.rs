@@ -19,6 +19,6 @@ mod tests;
 pub use approval::{ApprovalSetting, Approvals, check_approver, refusal_of_terms};
 pub use decide::{AccessRequest, PolicyDecision, Ruling, project_matches};
 pub use deed::{Deed, Risk};
-pub use deny_list::{DenyList, claude_tool_name};
+pub use deny_list::DenyList;
 pub use review::RuleChanges;
 pub use rules::{AccessKind, Error, POLICY_BYTES_MAX, TeamPolicy};

@@ -65,6 +65,15 @@ impl Directory {
         name != ".git" && (!self.ignores(&path, false) || is_tracked())
     }
 
+    /// The same for a path below the directory.
+    pub fn has_path(&self, path: &Path) -> bool {
+        let mut names = path.parent().into_iter().flatten();
+        let directory = names.try_fold(self.clone(), |above, name| above.enter(name));
+        directory
+            .zip(path.file_name())
+            .is_some_and(|(directory, name)| directory.has_file(name))
+    }
+
     /// The directory of this name; `None` when nothing in it belongs to the project.
     pub fn enter(&self, name: &OsStr) -> Option<Self> {
         if is_fetched_or_built(&self.path.join(name), self.is_top) {

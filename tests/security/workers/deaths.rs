@@ -126,6 +126,35 @@ fn a_call_with_network_access_waits_for_a_person_and_never_runs_twice() -> Resul
 }
 
 #[test]
+fn a_command_that_could_write_to_a_service_never_runs_twice() -> Result<()> {
+    let service = TcpListener::bind("127.0.0.1:0")?;
+    let port = service.local_addr()?.port();
+    let (company, model) = start_without_mix(
+        1,
+        Script::of_steps([command("sh seed.sh"), Step::text("Done.")]),
+        &format!("[[workers.pool]]\nname = \"default\"\nservices = [{port}]"),
+    )?;
+    company.write(
+        "seed.sh",
+        format!("curl -m 1 --noproxy '*' http://127.0.0.1:{port}/seed; sh gate.sh x"),
+    )?;
+    let (person, id) = (&company.admin, ask(&company.admin, "work")?);
+    signal("KILL", &at_gate(&company, "x")?.1)?;
+    until_state(person, &id, "done")?;
+    service.set_nonblocking(true)?;
+    // a worker also connects to see whether the service is there
+    let requests = service.incoming().map_while(Result::ok).filter(|stream| {
+        std::io::read_to_string(stream).is_ok_and(|request| request.contains("/seed"))
+    });
+    assert_eq!(requests.count(), 1);
+    assert_has(
+        &json!(model.requests()).to_string(),
+        "its effect is unknown",
+    );
+    Ok(())
+}
+
+#[test]
 fn a_paused_worker_that_returns_changes_nothing_and_its_token_opens_nothing_else() -> Result<()> {
     // the node's child only hands its launch over, so that the test can run it twice, as a Job may
     let place = tempfile::tempdir()?;

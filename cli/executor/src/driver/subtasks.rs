@@ -26,7 +26,7 @@ const POSTPONED_MAX: usize = 4_096;
 pub struct SubtaskTree {
     pub project: String,
     pub root: PathBuf,
-    pub exclude: Vec<String>,
+    pub exclude: crate::ExcludedFiles,
     pub person: PersonalPlaces,
     /// The conflict radar may name this user and branch to colleagues.
     pub radar_names: bool,
@@ -254,7 +254,7 @@ fn outcome(session_id: &str, progress: &Progress, events: &[SessionEvent]) -> To
         // the node ends the parent's turn, too
         (Ending::Failed(aiex_contract::ErrorCode::ApprovalDenied), _) => (
             ToolStatus::Denied,
-            "A person denied one of its calls.".to_owned(),
+            "One of its calls was not approved.".to_owned(),
         ),
         (_, Some(TurnEnd::Failed { message, .. })) => {
             (ToolStatus::Failed, format!("It failed: {message}"))

@@ -29,6 +29,7 @@ impl Place {
 
     fn walk(&self, exclude: &[&str], known: &Hashes) -> Tree {
         let exclude: Vec<String> = exclude.iter().map(|&glob| glob.to_owned()).collect();
+        let exclude = ExcludedFiles::of_globs(&self.root, &exclude).expect("globs");
         Tree::walk(&self.root, &exclude, known, LATER_NS).expect("a tree")
     }
 }
@@ -94,7 +95,13 @@ fn hashes_are_blake3_and_only_changed_files_are_read_again() {
 #[test]
 fn a_file_that_just_changed_is_not_remembered() {
     let place = project(&[("lib/a.ex", b"one")]);
-    let tree = Tree::walk(&place.root, &[], &Hashes::default(), 0).expect("a tree");
+    let tree = Tree::walk(
+        &place.root,
+        &ExcludedFiles::default(),
+        &Hashes::default(),
+        0,
+    )
+    .expect("a tree");
     assert_eq!(tree.files.len(), 1);
     assert_eq!(tree.hashes, Hashes::default());
 }
@@ -123,8 +130,7 @@ fn large_binary_and_linked_files_are_left_out_with_a_reason() {
 #[test]
 fn a_bad_glob_is_named() {
     let place = project(&[]);
-    let error =
-        Tree::walk(&place.root, &["a[".to_owned()], &Hashes::default(), 0).expect_err("no glob");
+    let error = ExcludedFiles::of_globs(&place.root, &["a[".to_owned()]).expect_err("no glob");
     assert!(error.to_string().contains("a["), "{error}");
 }
 

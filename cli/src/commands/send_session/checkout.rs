@@ -31,16 +31,15 @@ pub(super) struct LeftBehind {
 pub(super) struct HiddenFiles<'r> {
     by_policy: &'r [PathRule],
     by_deny_list: &'r [PathRule],
-    excluded: ignore::overrides::Override,
+    excluded: aiex_executor::ExcludedFiles,
 }
 
 impl<'r> HiddenFiles<'r> {
     pub(super) fn of(workplace: &'r Workplace, rules: &'r Restrictions) -> Result<Self, Error> {
-        let root = &workplace.project.root;
         Ok(Self {
             by_policy: &rules.unreadable,
             by_deny_list: &workplace.setup.deny_list.unreadable,
-            excluded: aiex_executor::source_hashes::overrides(root, &workplace.settings.exclude)?,
+            excluded: workplace.excluded()?,
         })
     }
 
@@ -66,11 +65,10 @@ impl<'r> HiddenFiles<'r> {
     }
 
     fn reason(&self, path: &Path) -> Option<&'static str> {
-        let mut above = path.ancestors().filter(|it| it.file_name().is_some());
         self.why_unreadable(path).or_else(|| {
-            above
-                .any(|it| self.excluded.matched(it, it != path).is_ignore())
-                .then_some("excluded by .aiex.toml")
+            self.excluded
+                .covers(path)
+                .then_some("excluded by .aiex.toml or an ask list")
         })
     }
 
@@ -167,6 +165,7 @@ pub(super) fn read(
         .map(|path| {
             let reason =
                 why_not(&path).unwrap_or_else(|| match root.join(&path).symlink_metadata() {
+                    _ if path.iter().any(aiex_checkpoints::is_reserved) => "a reserved name",
                     Ok(found) if found.is_file() && found.len() > FILE_BYTES_MAX => "over 16 MiB",
                     Ok(found)
                         if found.is_symlink()

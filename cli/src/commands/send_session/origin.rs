@@ -72,9 +72,7 @@ pub(super) fn terms(
             .and_then(|it| it.commit)
             .unwrap_or_default(),
         ignored: ignored.collect::<Result<_, _>>()?,
-        hides_files: !(workplace.settings.exclude.is_empty()
-            && workplace.setup.deny_list.unreadable.is_empty()
-            && project.root.join(".git").exists()),
+        hides_files: !(workplace.excluded()?.is_empty() && project.root.join(".git").exists()),
         ..TaskTerms::default()
     })
 }

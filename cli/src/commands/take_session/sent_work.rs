@@ -32,6 +32,9 @@ pub(super) fn trees(
     let is_id = !start.is_empty() && start.bytes().all(|it| it.is_ascii_hexdigit());
     let is_elsewhere = terms.checkout_id != project.executor_id;
     let is_behind = is_id && git(root, &["merge-base", "--is-ancestor", start, "HEAD"]).is_none();
+    if with_sent_work && work.request.remote.is_none() {
+        output.warn("--with-sent-work has no effect: the sender's checkout had no Git remote, so its uncommitted work was not recorded");
+    }
     warn_of_start(output, &work, is_behind.then_some(start), is_elsewhere);
     let commit = if is_id && git(root, &["cat-file", "-e", start]).is_some() {
         start

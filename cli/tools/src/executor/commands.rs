@@ -18,6 +18,7 @@ mod git_changes;
 mod git_watch;
 mod git_write;
 mod guest_work;
+mod hex_keys;
 mod hook_inputs;
 mod hooks;
 mod ignore_rules;
@@ -264,12 +265,7 @@ impl Executor {
         let planted = guard.finish(has_fetched, writers.as_ref());
         let mut finished = finished?;
         finished.broke_rules |= !planted.settings.is_empty();
-        let remarks = [
-            planted.settings,
-            planted.inner_settings,
-            planted.repositories,
-        ];
-        for remark in remarks.iter().flatten() {
+        for remark in &planted.remarks() {
             finished.remark(remark);
         }
         if let Some(remark) = self.remark_on_test_database(wanted, &finished.stdout) {

@@ -245,16 +245,8 @@ impl Executor {
 
     fn is_secret(&self, path: &WorkspacePath) -> bool {
         let root = &self.config.project_root;
-        path.split_last().is_some_and(|(directory, name)| {
-            let is_ignored = || {
-                let rules = directory
-                    .as_str()
-                    .split_terminator('/')
-                    .try_fold(Directory::top(root), |above, name| {
-                        above.enter(name.as_ref())
-                    });
-                rules.is_none_or(|it| !it.has_file(name.as_ref()))
-            };
+        path.split_last().is_some_and(|(_, name)| {
+            let is_ignored = || !Directory::top(root).has_path(path.as_str().as_ref());
             let was_ignored = || {
                 self.config.policy.worker.is_none()
                     && !Directory::top(root).tracks(path.as_str().as_ref())

@@ -60,7 +60,7 @@ pub(super) fn run(
                 "the module was not written: {}",
                 first_line(&written.output)
             ),
-            "choose another name, or remove the conflicting file",
+            "if its file exists, choose another name or remove that file",
         )
         .into());
     }

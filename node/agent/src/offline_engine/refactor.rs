@@ -82,9 +82,11 @@ pub(super) fn run(
     let edited = replay.try_call(EditFiles::NAME, || edit_request(&plan, &sources))?;
     if edited.was_refused() {
         let message = format!("nothing was changed: {}", first_line(&edited.output));
-        return Err(
-            EngineRefusal::new(message, "the files may have changed since; run it again").into(),
-        );
+        return Err(EngineRefusal::new(
+            message,
+            "if the files have changed meanwhile, run it again",
+        )
+        .into());
     }
     if let Some(rollback) = roll_back_if_failed(&edited, &originals(&plan, &sources), replay)? {
         return match without_read_variables(request, &plan, &edited) {

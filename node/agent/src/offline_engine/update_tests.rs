@@ -93,7 +93,7 @@ pub(super) fn run(
     if edited.is_error {
         return Err(EngineRefusal::new(
             format!("nothing was changed: {}", first_line(&edited.output)),
-            "the files may have changed since; run it again",
+            "if the files have changed meanwhile, run it again",
         )
         .into());
     }

@@ -4,16 +4,16 @@ use super::SessionActor;
 use super::append_events::rejected;
 use crate::client_frames::{AttachmentId, ExecutorInfo, Incoming};
 use crate::error::Error;
-use aiex_contract::RuleFile;
 use aiex_contract::background::{
     BackgroundChange, BackgroundEvent, BackgroundStatus, StandingApproval, WorkerNews,
 };
+use aiex_contract::{RuleFile, SERVICES_TERM};
 use aiex_policy::{Deed, PolicyDecision};
 use aiex_session::{
     Actor, Command, ErrorCode, Event, Participant, Restrictions, check_assigned, check_not_sent,
     decide_background,
 };
-use aiex_tool_calls::{RunCommand, needs_approval};
+use aiex_tool_calls::{Evaluate, RunCommand, needs_approval};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
@@ -316,6 +316,14 @@ impl SessionActor {
         }
     }
 
+    /// The project's tests are made to run again; the model's own commands and code are not.
+    fn may_write_to_service(&self, tool: &str) -> bool {
+        let worker = self.attached_worker().and_then(|it| self.clients.get(&it));
+        let executor = worker.and_then(|it| it.executor.as_ref());
+        [RunCommand::NAME, Evaluate::NAME].contains(&tool)
+            && executor.is_some_and(|it| it.terms.iter().any(|term| term == SERVICES_TERM))
+    }
+
     /// Takes the first open call one step further; true when that wrote an event.
     pub(super) async fn advance_on_worker(&mut self) -> Result<bool, Error> {
         let (Some(work), Some(call)) = (&self.state.background.work, self.state.first_open_call())
@@ -329,7 +337,7 @@ impl SessionActor {
             .is_some_and(|it| !it.restrictions.hosts.is_empty());
         let has_terms = self.state.access.approvals.contains_key(&call_id);
         if call.approval.is_some() || !(has_terms || needs_approval(&call.name)) {
-            if is_online
+            if (is_online || self.may_write_to_service(&call.name))
                 && work.started_call.as_ref() != Some(&call_id)
                 && self.attached_worker().is_some()
             {

@@ -182,7 +182,7 @@ impl SessionActor {
     async fn end_denied(&mut self, denied: Vec<String>) -> Result<(), Error> {
         let mut commands: Vec<Command> = denied
             .into_iter()
-            .map(|call_id| not_run(call_id, "denied", "A person denied this call.".to_owned()))
+            .map(|call_id| not_run(call_id, "denied", "This call was not approved.".to_owned()))
             .collect();
         commands.push(Command::FinishTurn {
             end: TurnEnd::Failed {

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use aiex_policy::claude_tool_name;
 use aiex_tool_calls::{Access, Tool};
 use serde_json::{Value, json};
 
@@ -13,7 +12,8 @@ pub(super) type HookInput<'c> = (&'c str, Value);
 
 /// One for each file of an edit. A tool that Claude Code lacks counts as those that it would have used.
 pub(super) fn hook_inputs<'c>(
-    call: &'c ToolCall,
+    call: &ToolCall,
+    claude_name: &'c str,
     changes: &[FileChange],
     root: &Path,
 ) -> Vec<HookInput<'c>> {
@@ -21,7 +21,7 @@ pub(super) fn hook_inputs<'c>(
     let bash = |command: String| ("Bash", json!({"command": command}));
     let read = |path: &str| ("Read", json!({"file_path": absolute(path)}));
     let as_it_came = (
-        claude_tool_name(&call.name),
+        claude_name,
         serde_json::from_str(&call.arguments).unwrap_or_default(),
     );
     match Tool::of(call) {

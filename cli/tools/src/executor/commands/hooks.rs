@@ -21,6 +21,7 @@ use super::{
     exchange::Exchange,
     hook_inputs::{HookInput, hook_inputs},
     mix_in_scripts,
+    planted_files::PlantedFileGuard,
     sandbox_job_builder::Start,
 };
 use crate::{
@@ -112,7 +113,7 @@ impl Executor {
                 HookAnswer::Objects => return Err(Error::Blocked { said }),
                 HookAnswer::Asks | HookAnswer::Fails if notes.cautions.contains(&said) => {}
                 HookAnswer::Asks | HookAnswer::Fails => notes.cautions.push(said),
-                HookAnswer::FailsSilently => self.note_silent_failure(said),
+                HookAnswer::FailsSilently => self.note_once(said),
                 HookAnswer::Adds => notes.for_model.push(said),
             }
         }
@@ -131,7 +132,7 @@ impl Executor {
             input["tool_response"] = json!({"stdout": outcome.output, "stderr": "", "filePath": input["tool_input"]["file_path"]});
             match self.run_hook(hook, input, before.is_some(), &mut trail) {
                 Some(report) if report.answer == HookAnswer::FailsSilently => {
-                    self.note_silent_failure(report.said);
+                    self.note_once(report.said);
                 }
                 report => said.extend(report.map(|report| report.said)),
             }
@@ -177,19 +178,24 @@ impl Executor {
         let is_granted = executor
             .granted_hooks(HookEvent::Stop)
             .any(|granted| granted == hook);
-        is_granted.then(|| {
-            executor.run_hook(
-                hook,
-                json!({"stop_hook_active": is_repeated}),
-                false,
-                &mut AccessLog::default(),
-            )
-        })?
+        if !is_granted {
+            return None;
+        }
+        let input = json!({"stop_hook_active": is_repeated});
+        let report = executor.run_hook(hook, input, false, &mut AccessLog::default());
+        // no later call would carry them
+        let mut said = std::mem::take(&mut executor.memory().notices);
+        let answer = report.as_ref().map_or(HookAnswer::Adds, |it| it.answer);
+        said.extend(report.map(|it| it.said));
+        (!said.is_empty()).then(|| HookReport {
+            answer,
+            said: said.join("\n"),
+        })
     }
 
-    fn note_silent_failure(&self, said: String) {
+    fn note_once(&self, said: String) {
         let mut memory = self.memory();
-        if memory.silent_failures.insert(said.clone()) {
+        if memory.said_of_hooks.insert(said.clone()) {
             memory.notices.push(said);
         }
     }
@@ -210,7 +216,8 @@ impl Executor {
         changes: &[FileChange],
     ) -> Vec<(&Hook, Value)> {
         let root = &self.config.project_root;
-        let inputs = std::cell::LazyCell::new(|| hook_inputs(call, changes, root));
+        let name = self.config.policy.deny_list.claude_tool_name(&call.name);
+        let inputs = std::cell::LazyCell::new(|| hook_inputs(call, &name, changes, root));
         let mut calls = Vec::new();
         for hook in self
             .granted_hooks(event)
@@ -245,7 +252,16 @@ impl Executor {
             ..self.clone()
         };
         trail.allowed_with("execute", &hook.script, executor.tier_note(), 0);
-        let (answer, said) = match executor.hook_run(hook, &input, may_edit) {
+        // a model may have written the code that it runs
+        let guard = PlantedFileGuard::start(self);
+        let finished = executor.hook_run(hook, &input, may_edit);
+        for remark in guard.finish(false, None).remarks() {
+            self.note_once(format!(
+                "the {:?} hook `{:.200}`: {remark}",
+                hook.event, hook.script
+            ));
+        }
+        let (answer, said) = match finished {
             Ok(finished) => answer_of(&finished)?,
             Err(error) => (HookAnswer::Fails, format!("cannot run: {error}")),
         };

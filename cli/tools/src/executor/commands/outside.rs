@@ -96,18 +96,8 @@ fn secrets(variables: &BTreeMap<String, String>) -> Vec<String> {
         is_secret(name) && value.len() >= SECRET_BYTES_MIN && !Path::new(value).exists()
     });
     let mut found = Vec::from_iter(named.map(|it| it.1.clone()));
-    for (name, below) in [
-        ("HEX_HOME", ""),
-        ("HOME", ".hex"),
-        ("HOME", ".config/hex"),
-        ("XDG_CONFIG_HOME", "hex"),
-    ] {
-        let text = variables
-            .get(name)
-            .and_then(|it| {
-                std::fs::read_to_string(Path::new(it).join(below).join("hex.config")).ok()
-            })
-            .unwrap_or_default();
+    for file in super::hex_keys::files(variables) {
+        let text = std::fs::read_to_string(file).unwrap_or_default();
         for (at, _) in text.match_indices("<<\"") {
             let key = text[..at]
                 .rsplit(|it: char| !it.is_alphanumeric() && it != '_')

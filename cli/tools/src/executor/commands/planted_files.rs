@@ -59,6 +59,10 @@ impl<'g> PlantedFileGuard<'g> {
 }
 
 impl PlantedFiles {
+    pub(super) fn remarks(self) -> Vec<String> {
+        [self.settings, self.inner_settings, self.repositories].concat()
+    }
+
     /// For a verdict, whose tests are code that the model may have written. `None` when there is nothing to say.
     pub(super) fn step(self) -> Option<VerdictStep> {
         // some tests make repositories, and none needs the project's settings
@@ -69,7 +73,7 @@ impl PlantedFiles {
         } else {
             StepStatus::Passed
         };
-        let remarks = [self.settings, self.inner_settings, self.repositories].concat();
+        let remarks = self.remarks();
         (!remarks.is_empty())
             .then(|| aiex_verification::step("sandbox", status, remarks.join("\n"), 0))
     }

@@ -102,8 +102,9 @@ impl Executor {
         };
         let build = self.build_directory(start.project, start.environment);
         create_private(&build)?;
-        let lent = self.toolchain_directories().into_iter();
+        let (lent, keys) = (self.toolchain_directories().into_iter(), self.hex_keys());
         let lent = lent
+            .flat_map(|place| super::hex_keys::parts_without(place, &keys))
             .chain(self.link_into_home())
             .chain(self.history(start.project));
         let mut mounts: Vec<Mount> = lent.map(|it| Mount::same(it, Access::Read)).collect();
@@ -219,6 +220,14 @@ impl Executor {
         lent.extend(self.workspace.outside());
         let first = self.toolchain().map_or(&[][..], |it| &it.path);
         self.search_path().within(first, &lent)
+    }
+
+    /// `HEX_HOME` may lie in the toolchain, as when it is also `MIX_HOME`.
+    fn hex_keys(&self) -> Vec<PathBuf> {
+        let of_shim = self.toolchain().into_iter().map(|it| &it.variables);
+        let variables = of_shim.chain([&self.config.variables]);
+        let files = variables.flat_map(super::hex_keys::files);
+        files.filter_map(|file| file.canonicalize().ok()).collect()
     }
 
     /// None of them holds the project or the state: a home directory is never lent whole.

@@ -27,8 +27,8 @@ pub(in crate::executor) struct TurnMemory {
     pub(in crate::executor) is_free_request: bool,
     /// For hooks.
     pub(in crate::executor) session_id: String,
-    /// What was said of hooks that failed without a word; each is said once.
-    pub(in crate::executor) silent_failures: BTreeSet<String>,
+    /// The notices about hooks so far; each is given once.
+    pub(in crate::executor) said_of_hooks: BTreeSet<String>,
     /// For the person, with the next call's outcome.
     pub(in crate::executor) notices: Vec<String>,
     pub(in crate::executor) built_directories: BuiltDirectories,
