@@ -409,13 +409,27 @@ impl World {
                 target.shard
             );
         }
-        let voters = if views.len() < 5 { 3 } else { 5 };
-        assert_eq!(
-            self.metadata.voters().len(),
-            voters.min(views.len()),
-            "seed {seed}"
-        );
+        self.check_metadata_voters(&views);
         assert_eq!(self.metadata.members(), self.alive(), "seed {seed}");
+    }
+
+    /// With three zones or more, each can be lost. Five vote where that allows it.
+    fn check_metadata_voters(&self, up: &[NodeView]) {
+        let (seed, voters) = (self.seed, self.metadata.voters());
+        let zones = BTreeSet::from_iter(up.iter().map(|it| &it.zone));
+        let mut seats = 0;
+        for zone in &zones {
+            let nodes = up.iter().filter(|it| it.zone == **zone);
+            seats += nodes.clone().count().min(2);
+            let voting = nodes.filter(|it| voters.contains(&it.id)).count();
+            assert!(
+                zones.len() < 3 || 2 * voting < voters.len(),
+                "seed {seed}: {zone} has the majority"
+            );
+        }
+        let has_five = up.len() >= 5 && (zones.len() < 3 || seats >= 5);
+        let expected = if has_five { 5 } else { up.len().min(3) };
+        assert_eq!(voters.len(), expected, "seed {seed}");
     }
 
     /// Most replicas on one node, over the average.
