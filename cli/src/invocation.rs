@@ -383,8 +383,11 @@ impl Workplace {
 
     /// Fails when `exclude` has an invalid glob.
     pub(crate) fn excluded(&self) -> Result<ExcludedFiles, Error> {
-        let globs = ExcludedFiles::of_globs(&self.project.root, &self.settings.exclude)?;
-        Ok(globs.with_lists(&self.setup))
+        Ok(ExcludedFiles::of(
+            &self.project.root,
+            &self.settings.exclude,
+            &self.setup,
+        )?)
     }
 
     /// The paths of the files that a turn would send.

@@ -48,13 +48,25 @@ impl ExcludedFiles {
         })
     }
 
-    /// Adds the files that a model may not read, or not without a question.
-    #[must_use]
-    pub fn with_lists(mut self, setup: &AgentSetup) -> Self {
-        for list in [&setup.deny_list, &setup.ask_list] {
-            self.unreadable.extend_from_slice(&list.unreadable);
-        }
-        self
+    /// Also the files that a model may not read, or not without a question.
+    ///
+    /// # Errors
+    /// Those of [`Self::of_globs`].
+    pub fn of(root: &Path, exclude: &[String], setup: &AgentSetup) -> Result<Self, Error> {
+        let unreadable = [&setup.deny_list, &setup.ask_list]
+            .map(|list| &list.unreadable[..])
+            .concat();
+        // As a glob a pattern matches less, but that keeps a walk out of most denied directories.
+        let whole = unreadable.iter().filter(|rule| rule.except.is_empty());
+        let denied = whole
+            .flat_map(|rule| &rule.paths)
+            .map(|pattern| format!("/{pattern}"))
+            .filter(|glob| Self::of_globs(root, std::slice::from_ref(glob)).is_ok());
+        let globs = Vec::from_iter(exclude.iter().cloned().chain(denied));
+        Ok(Self {
+            unreadable,
+            ..Self::of_globs(root, &globs)?
+        })
     }
 
     pub fn is_empty(&self) -> bool {

@@ -210,8 +210,7 @@ impl WorkerRun {
     /// A tree that comes from a forge has these files, too.
     pub(crate) fn excluded(&self) -> Result<ExcludedFiles, Error> {
         let root = &self.trees.root;
-        let globs = ExcludedFiles::of_globs(root, &self.limits()?.exclude)?;
-        Ok(globs.with_lists(&AgentSetup::of_tree(root)))
+        ExcludedFiles::of(root, &self.limits()?.exclude, &AgentSetup::of_tree(root))
     }
 
     /// The sender's rules, without those that the policy has closed since.

@@ -103,9 +103,12 @@ impl DenyList {
 
     fn is_named(&self, tool: &str, pattern: &str) -> bool {
         let is_cut = tool.len() == TOOL_NAME_CHARS_MAX;
+        // an editor's server has `-` here for every `_`
+        let pattern = pattern.replace('-', "_");
         [tool, &self.claude_tool_name(tool)]
-            .into_iter()
-            .any(|name| wildcard_matches(pattern, name) || is_cut && pattern.starts_with(name))
+            .map(|name| name.replace('-', "_"))
+            .iter()
+            .any(|name| wildcard_matches(&pattern, name) || is_cut && pattern.starts_with(name))
     }
 
     fn add_explained(
@@ -224,6 +227,7 @@ mod tests {
             ),
             ("mcp__production", "mcp__production__drop", true),
             ("mcp__my_db", "mcp__my-db__drop", true),
+            ("mcp__of_editor", "mcp__of-editor__drop", true),
             ("mcp__my.db", "mcp__my-db__drop", true),
             (&long_tool, &long_tool[..TOOL_NAME_CHARS_MAX], true),
             (&long_tool, "mcp__db__x", false),

@@ -79,16 +79,26 @@ pub enum HookAnswer {
 }
 
 impl Hook {
-    fn is_for(&self, (tool, input): &HookInput<'_>, root: &Path) -> bool {
-        let pattern = regex::bytes::Regex::new(&format!("(?-u)^(?:{})$", self.matcher)).ok();
+    /// `own_name` is Aiex's. For the tool of an MCP server it counts too, and may have `-` in place of `_`.
+    fn matches(&self, claude_name: &str, own_name: &str) -> bool {
+        let pattern = |text: &str| regex::bytes::Regex::new(&format!("(?-u)^(?:{text})$")).ok();
+        let matches_own = || {
+            pattern(&self.matcher.replace('_', "[-_]"))
+                .is_some_and(|it| it.is_match(own_name.as_bytes()))
+        };
+        self.matcher.is_empty()
+            || pattern(&self.matcher).is_none_or(|it| it.is_match(claude_name.as_bytes()))
+            || own_name.starts_with(aiex_contract::EXTERNAL_TOOL_PREFIX) && matches_own()
+    }
+
+    fn is_for(&self, own_name: &str, (tool, input): &HookInput<'_>, root: &Path) -> bool {
         let holds = |condition: &DenyList| {
             let file = Path::new(input["file_path"].as_str().unwrap_or_default())
                 .strip_prefix(root)
                 .ok();
             condition.names_input(tool, input["command"].as_str(), file.and_then(Path::to_str))
         };
-        (self.matcher.is_empty() || pattern.is_none_or(|pattern| pattern.is_match(tool.as_bytes())))
-            && self.condition.as_ref().is_none_or(holds)
+        self.matches(tool, own_name) && self.condition.as_ref().is_none_or(holds)
     }
 }
 
@@ -223,7 +233,9 @@ impl Executor {
             .granted_hooks(event)
             .filter(|_| call.name != Verify::NAME)
         {
-            let wanted = inputs.iter().filter(|input| hook.is_for(input, root));
+            let wanted = inputs
+                .iter()
+                .filter(|input| hook.is_for(&call.name, input, root));
             calls.extend(wanted.map(|(tool, input)| {
                 (
                     hook,
@@ -471,4 +483,51 @@ fn answer_of(finished: &Finished) -> Option<(HookAnswer, String)> {
             ),
         ),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_matcher_may_use_either_name_of_a_servers_tool() {
+        for (matcher, claude_name, own_name, matches) in [
+            (
+                "mcp__my_db__.*",
+                "mcp__my_db__drop",
+                "mcp__my-db__drop",
+                true,
+            ),
+            (
+                "mcp__my-db__.*",
+                "mcp__my_db__drop",
+                "mcp__my-db__drop",
+                true,
+            ),
+            (
+                "mcp__my_db__.*",
+                "mcp__my-db__drop",
+                "mcp__my-db__drop",
+                true,
+            ),
+            (
+                "mcp__mail__.*",
+                "mcp__my_db__drop",
+                "mcp__my-db__drop",
+                false,
+            ),
+            ("run_command", "Bash", "run_command", false),
+        ] {
+            let hook = Hook {
+                event: HookEvent::PreToolUse,
+                matcher: matcher.to_owned(),
+                script: String::new(),
+                timeout_ms: None,
+                condition: None,
+                folder: PathBuf::new(),
+                lent: Vec::new(),
+            };
+            assert_eq!(hook.matches(claude_name, own_name), matches, "{matcher}");
+        }
+    }
 }
