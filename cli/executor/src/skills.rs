@@ -102,7 +102,9 @@ fn below(base: &Path) -> impl Iterator<Item = (PathBuf, PathBuf)> {
 pub(crate) fn listed(project: &Path, home: Option<&Path>) -> Vec<OutsideSkill> {
     let read = |folder: PathBuf| {
         let file = folder.join(SKILL_FILE);
-        let text = String::from_utf8(source_hashes::read(&file).ok()?).ok()?;
+        let bytes = source_hashes::read(&file).ok()?;
+        // in another encoding it is still listed; the tool that reads it then names the cause
+        let text = String::from_utf8_lossy(&bytes);
         let skill = Some(FrontMatter::read(&text)).filter(FrontMatter::is_for_models)?;
         // the rest is sent only when the model reads it
         Some(OutsideSkill {
@@ -123,6 +125,17 @@ pub(crate) fn listed(project: &Path, home: Option<&Path>) -> Vec<OutsideSkill> {
 mod tests {
     use super::*;
     use std::{fs, os::unix::fs::symlink};
+
+    #[test]
+    fn a_skill_in_latin_1_is_listed() {
+        let home = tempfile::tempdir().unwrap();
+        let folder = home.path().join(".claude/skills/menu");
+        fs::create_dir_all(&folder).unwrap();
+        let text = b"---\ndescription: Plans a menu\n---\nCaf\xe9";
+        fs::write(folder.join(SKILL_FILE), text).unwrap();
+        let found = listed(&home.path().join("shop"), Some(home.path()));
+        assert_eq!(found[0].head, "---\ndescription: Plans a menu\n---\n");
+    }
 
     #[test]
     fn a_persons_links_are_followed_and_a_repositorys_only_within_it() {
