@@ -330,7 +330,8 @@ fn hex_keys_stay_outside_when_they_lie_in_the_mix_home() -> Result<()> {
     world.write("../beam/hex.config", "a-private-key")?;
     world.write("../beam/archives/note", "an archive")?;
     let home = world.project.with_file_name("beam");
-    let script = "cat $MIX_HOME/hex.config $MIX_HOME/archives/note";
+    std::os::unix::fs::symlink("archives", home.join("linked"))?;
+    let script = "cat $MIX_HOME/hex.config $MIX_HOME/linked/note";
     let mut command = world
         .cli()?
         .command(["run", "command", "--", "sh", "-c", script])?;

@@ -40,6 +40,20 @@ impl PinnedServer {
 
     /// What models call one of its tools.
     fn full_name(&self, tool: &ExternalTool) -> String {
+        format!("{:.TOOL_NAME_CHARS_MAX$}", self.uncut_name(tool))
+    }
+
+    /// Tells a list of the tools whose names are too long for a model.
+    pub(crate) fn add_cut_tools_to(&self, list: &mut aiex_policy::DenyList) {
+        for tool in &self.tools {
+            let (cut, whole) = (self.full_name(tool), self.uncut_name(tool));
+            if cut != whole {
+                list.add_cut_tool(&cut, &whole);
+            }
+        }
+    }
+
+    fn uncut_name(&self, tool: &ExternalTool) -> String {
         let name = format!("{EXTERNAL_TOOL_PREFIX}{}__{}", self.name, tool.name);
         let plain = name.chars().map(|letter| {
             if letter.is_ascii_alphanumeric() || letter == '-' {
@@ -48,7 +62,7 @@ impl PinnedServer {
                 '_'
             }
         });
-        plain.take(TOOL_NAME_CHARS_MAX).collect()
+        plain.collect()
     }
 }
 
@@ -90,6 +104,15 @@ pub fn tools_of(
         .links
         .tools(&executor, place, transport)
         .map(|it| it.1)
+}
+
+/// Puts the tokens that `place` got in place of the earlier ones. It has a [`ProjectState::with_new_logins`].
+pub fn keep_new_login(place: &ExecutorLocation, transport: &McpTransport) -> Result<(), Error> {
+    if !matches!(transport, McpTransport::Command { .. }) {
+        // the connection would refresh its tokens into the other file
+        place.links.end(place, transport);
+    }
+    place.state.keep_new_login(&transport.address())
 }
 
 /// Pins what [`tools_of`] gave, in place of the server of that name.
@@ -216,14 +239,23 @@ impl Connections {
             link.call(&tool.name, arguments, &executor.cancellation())
                 .map_err(failure)
         };
+        let failed = |mut text: String| {
+            let is_sandboxed = matches!(server.transport, McpTransport::Command { .. });
+            if is_sandboxed && !restrictions.unreadable.is_empty() {
+                text.push_str(
+                    "\nnote: the policy hides files from this server, and with them Git's history",
+                );
+            }
+            (ToolStatus::Failed, text, Vec::new())
+        };
         Some(executor.run_external(
             call,
             restrictions,
             &server.transport.hosts(&place.variables),
             || match called() {
-                Ok(answer) if answer.is_error => (ToolStatus::Failed, answer.text, Vec::new()),
+                Ok(answer) if answer.is_error => failed(answer.text),
                 Ok(answer) => (ToolStatus::Ok, answer.text, answer.images),
-                Err(text) => (ToolStatus::Failed, text, Vec::new()),
+                Err(text) => failed(text),
             },
         ))
     }

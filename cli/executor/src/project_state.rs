@@ -26,6 +26,8 @@ pub struct ProjectState {
     main: Option<Box<(PathBuf, ProjectState)>>,
     /// Through which sessions are used, as configured; empty for the private node.
     endpoint: String,
+    /// Logins go to files of their own, until they are known to work.
+    has_new_logins: bool,
 }
 
 impl ProjectState {
@@ -39,6 +41,7 @@ impl ProjectState {
             dir: dir.to_owned(),
             main: None,
             endpoint: String::new(),
+            has_new_logins: false,
         })
     }
 
@@ -68,10 +71,36 @@ impl ProjectState {
 
     /// The OAuth tokens for an MCP server's address.
     pub fn login_file(&self, url: &str) -> PathBuf {
-        self.dir.join(format!(
-            "mcp-login-{:.32}.json",
-            blake3::hash(url.as_bytes()).to_hex()
-        ))
+        self.login_file_of(url, self.has_new_logins)
+    }
+
+    /// The same state for trying a new login, while the stored ones stay as they are.
+    #[must_use]
+    pub fn with_new_logins(self) -> Self {
+        Self {
+            has_new_logins: true,
+            ..self
+        }
+    }
+
+    /// The new login replaces the stored one. Where the server needed none, the stored one is removed.
+    pub(crate) fn keep_new_login(&self, url: &str) -> Result<(), Error> {
+        let (new, stored) = (
+            self.login_file_of(url, true),
+            self.login_file_of(url, false),
+        );
+        let kept = match new.exists() {
+            true => std::fs::rename(&new, &stored),
+            false if stored.exists() => std::fs::remove_file(&stored),
+            false => Ok(()),
+        };
+        kept.map_err(|error| Error::file("write", &stored, error))
+    }
+
+    fn login_file_of(&self, url: &str, is_new: bool) -> PathBuf {
+        let hash = blake3::hash(url.as_bytes()).to_hex();
+        let kind = if is_new { "new-login" } else { "login" };
+        self.dir.join(format!("mcp-{kind}-{hash:.32}.json"))
     }
 
     pub(crate) fn turns_dir(&self) -> PathBuf {

@@ -49,7 +49,11 @@ impl Workspace {
             scratch: Arc::default(),
             outside: outside
                 .iter()
-                .map(|allowed| Ok(Root::open(&allowed.path, allowed.writable)?.without(hidden)))
+                .map(|allowed| {
+                    Ok(Root::open(&allowed.path, allowed.writable)?
+                        .without(hidden)
+                        .without_hex_keys())
+                })
                 .collect::<Result<_>>()?,
         })
     }
@@ -198,6 +202,12 @@ mod tests {
         assert!(matches!(
             place.check_writable(),
             Err(Error::ReadOnly { .. })
+        ));
+        std::fs::write(allowed.path().join("hex.config"), "key").unwrap();
+        let keys = workspace.place(&at("/hex.config")).unwrap();
+        assert!(matches!(
+            keys.root.read_text(&keys.path),
+            Err(Error::PathRefused { .. })
         ));
         assert!(matches!(
             workspace.place(&at("-evil/guide.md")),

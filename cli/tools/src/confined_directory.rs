@@ -24,6 +24,8 @@ use crate::{
 
 /// Largest text file a tool reads or writes, in bytes.
 pub const TEXT_BYTES_MAX: u64 = 4 << 20;
+/// Where Hex keeps a person's keys, in its home.
+pub(crate) const HEX_KEYS_FILE: &str = "hex.config";
 /// Bits of the mode that survive a write: set-id bits are dropped.
 const MODE_KEPT: RawMode = 0o777;
 /// How a directory on the way is opened. Linux can do without the right to list it.
@@ -56,6 +58,8 @@ pub struct Root {
     writable: bool,
     /// Directories beneath it that count as not there.
     hidden: Vec<WorkspacePath>,
+    /// For a directory outside. In the project, the person is asked about such a file.
+    refuses_hex_keys: bool,
     /// What the present call may not read or write.
     rules: Arc<FileRules>,
 }
@@ -87,6 +91,7 @@ impl Root {
             location,
             writable,
             hidden: Vec::new(),
+            refuses_hex_keys: false,
         })
     }
 
@@ -98,6 +103,12 @@ impl Root {
             WorkspacePath::parse(inside).ok()
         };
         self.hidden = directories.iter().filter_map(beneath).collect();
+        self
+    }
+
+    /// Refuses every [`HEX_KEYS_FILE`] beneath it.
+    pub(crate) const fn without_hex_keys(mut self) -> Self {
+        self.refuses_hex_keys = true;
         self
     }
 
@@ -339,6 +350,12 @@ impl Root {
         let failed = |errno| translate(errno, path.for_kernel());
         let mut names = path.for_kernel().split('/');
         let last = names.next_back().unwrap_or(".");
+        if self.refuses_hex_keys && last.eq_ignore_ascii_case(HEX_KEYS_FILE) {
+            return Err(Error::PathRefused {
+                path: path.to_string(),
+                reason: "it may hold the user's Hex keys",
+            });
+        }
         if names.clone().chain([last]).any(|name| name == "..") {
             return Err(failed(Errno::XDEV));
         }

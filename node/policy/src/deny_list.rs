@@ -43,6 +43,9 @@ pub struct DenyList {
     /// How the names of a server's tools begin here, and in Claude Code.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     servers: BTreeMap<String, String>,
+    /// The names of tools that are cut for models, and their whole names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    cut_tools: BTreeMap<String, String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,9 +92,21 @@ impl DenyList {
         self.servers.insert(start(here), start(in_settings));
     }
 
+    /// Entries and hooks name a server's tool in full; models get only the start of a long name.
+    pub fn add_cut_tool(&mut self, cut: &str, whole: &str) {
+        self.cut_tools.insert(cut.to_owned(), whole.to_owned());
+    }
+
+    /// A tool's name before it was cut.
+    #[must_use]
+    pub fn whole_tool_name<'n>(&'n self, tool: &'n str) -> &'n str {
+        self.cut_tools.get(tool).map_or(tool, String::as_str)
+    }
+
     /// What Claude Code calls a tool; its own name if there is no such tool.
     #[must_use]
     pub fn claude_tool_name(&self, tool: &str) -> String {
+        let tool = self.whole_tool_name(tool);
         let mut servers = self.servers.iter();
         let of_server =
             servers.find_map(|(here, there)| Some(format!("{there}{}", tool.strip_prefix(here)?)));
@@ -105,7 +120,7 @@ impl DenyList {
         let is_cut = tool.len() == TOOL_NAME_CHARS_MAX;
         // an editor's server has `-` here for every `_`
         let pattern = pattern.replace('-', "_");
-        [tool, &self.claude_tool_name(tool)]
+        [self.whole_tool_name(tool), &self.claude_tool_name(tool)]
             .map(|name| name.replace('-', "_"))
             .iter()
             .any(|name| wildcard_matches(&pattern, name) || is_cut && pattern.starts_with(name))
@@ -181,7 +196,7 @@ impl DenyList {
             || self
                 .calls
                 .iter()
-                .any(|call| call.command.is_none() && wildcard_matches(&call.tool, tool))
+                .any(|call| call.command.is_none() && self.is_named(tool, &call.tool))
     }
 
     /// Why a call may not run. Files are left to the executor, which knows the real paths.
@@ -238,6 +253,17 @@ mod tests {
             list.add_server("my-db", "my.db");
             assert_eq!(list.refusal(tool, "{}").is_some(), is_denied, "{entry}");
         }
+    }
+
+    #[test]
+    fn an_entry_may_name_the_end_of_a_tool_that_was_cut() {
+        let whole = format!("mcp__db__{}_drop", "x".repeat(70));
+        let cut = &whole[..TOOL_NAME_CHARS_MAX];
+        let mut list = DenyList::default();
+        assert!(list.add("mcp__db__*_drop", "a file", |_| Vec::new()));
+        list.add_cut_tool(cut, &whole);
+        assert!(list.refusal(cut, "{}").is_some());
+        assert_eq!(list.claude_tool_name(cut), whole);
     }
 
     #[test]

@@ -137,20 +137,24 @@ impl SyntaxCheck for ElixirSyntax {
     }
 }
 
-pub fn open(place: ExecutorLocation) -> Result<Executor, Error> {
-    let outside = place
-        .read_outside
-        .into_iter()
-        .map(|path| OutsideDirectory {
-            path,
-            writable: false,
-        })
-        .collect();
+fn read_only(directories: Vec<PathBuf>) -> Vec<OutsideDirectory> {
+    let lent = |path| OutsideDirectory {
+        path,
+        writable: false,
+    };
+    directories.into_iter().map(lent).collect()
+}
+
+pub fn open(mut place: ExecutorLocation) -> Result<Executor, Error> {
+    for server in &place.servers {
+        server.add_cut_tools_to(&mut place.deny_list);
+        server.add_cut_tools_to(&mut place.ask_list);
+    }
     let config = Config {
         project_root: place.project_root,
         state_dir: place.state_dir,
         policy: Policy {
-            outside,
+            outside: read_only(place.read_outside),
             hidden: place.own_directories,
             sandbox: place
                 .tunnel

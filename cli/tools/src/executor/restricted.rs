@@ -87,7 +87,7 @@ impl Executor {
         Ok(masks.over(&[copy], &self.empty_file()?))
     }
 
-    fn empty_file(&self) -> Result<PathBuf> {
+    pub(super) fn empty_file(&self) -> Result<PathBuf> {
         let file = self.config.state_dir.join("sandbox/empty");
         // its time stays, or Mix would compile anew for each command
         let made = std::fs::File::options()

@@ -56,6 +56,16 @@ impl Executor {
         guarded
     }
 
+    /// The executor for a hook or an MCP server. A `read` rule of the policy closes Git's history to them as to a command.
+    pub(super) fn guarded_for_extension(&self, starts_mix: bool) -> Self {
+        let mut guarded = self.clone();
+        if self.rules.closes_history {
+            let is_needed_by_mix = starts_mix && mixfile::runs_git(&self.top_mixfile());
+            Arc::make_mut(&mut guarded.rules).guards_history = !is_needed_by_mix;
+        }
+        guarded
+    }
+
     fn sight_of(&self, tool: &Tool) -> Sight {
         match tool {
             Tool::RunCommand(command) => self.sight_of_command(command),

@@ -1,8 +1,13 @@
-//! Where Hex keeps the person's keys, and how to lend a directory without them.
+//! Where Hex keeps the person's keys, and where a job would see them.
 
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
+};
+
+use crate::{
+    confined_directory::HEX_KEYS_FILE,
+    sandbox::{Access, Mount},
 };
 
 /// The files that may hold them; they need not exist.
@@ -15,21 +20,18 @@ pub(super) fn files(variables: &BTreeMap<String, String>) -> impl Iterator<Item 
     ]
     .into_iter()
     .filter_map(|(name, below)| Some(Path::new(variables.get(name)?).join(below)))
-    .map(|home| home.join("hex.config"))
+    .map(|home| home.join(HEX_KEYS_FILE))
 }
 
-/// The place itself, or else those of its parts that hold none of the files. Not every sandbox can hide a part of what it lends.
-///
-/// `files` are real paths.
-pub(super) fn parts_without(place: PathBuf, files: &[PathBuf]) -> Vec<PathBuf> {
-    let holds_one = |real: PathBuf| files.iter().any(|file| file.starts_with(&real));
-    if files.is_empty() || !place.canonicalize().is_ok_and(holds_one) {
-        return vec![place];
+/// The paths at which the mounts show one of `files`, which are real paths.
+pub(super) fn shown_by(mounts: &[Mount], files: &[PathBuf]) -> Vec<PathBuf> {
+    let mut shown = Vec::new();
+    for file in files {
+        for mount in mounts.iter().filter(|it| it.access == Access::Read) {
+            let real = mount.from.canonicalize().ok();
+            let below = real.and_then(|real| file.strip_prefix(real).ok());
+            shown.extend(below.map(|below| mount.to.iter().chain(below).collect::<PathBuf>()));
+        }
     }
-    let entries = place.read_dir().into_iter().flatten().flatten();
-    // a link is not followed: it may lead anywhere
-    entries
-        .filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()))
-        .flat_map(|entry| parts_without(entry.path(), files))
-        .collect()
+    shown
 }

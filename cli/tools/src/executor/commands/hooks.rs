@@ -6,20 +6,20 @@ use std::{
     time::Duration,
 };
 
-use aiex_policy::DenyList;
 use aiex_tool_calls::{RunCommand, Verify};
 use aiex_verification::{
     obstacles::{GrantStanding, HostMachine},
     output_sanitizing::clip,
 };
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{
     super::{Executor, create_private, guards::GuardNotes, outcome_builder::OutcomeBuilder},
     changed_files::Sources,
     exchange::Exchange,
-    hook_inputs::{HookInput, hook_inputs},
+    hook_answers::{HookAnswer, HookReport, answer_of},
+    hook_inputs::hook_inputs,
+    hook_selection::{Hook, HookEvent},
     mix_in_scripts,
     planted_files::PlantedFileGuard,
     sandbox_job_builder::Start,
@@ -36,71 +36,6 @@ use crate::{
 
 const TIME_DEFAULT: Duration = Duration::from_secs(60);
 const SAID_BYTES_MAX: usize = 4 << 10;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum HookEvent {
-    PreToolUse,
-    PostToolUse,
-    Stop,
-}
-
-/// One command of the `hooks` in a settings file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Hook {
-    pub event: HookEvent,
-    /// A regular expression for Claude Code's name of the tool; one that is not valid matches all.
-    pub matcher: String,
-    pub script: String,
-    pub timeout_ms: Option<u64>,
-    /// Its `if`: it runs only for the calls or files that this names.
-    pub condition: Option<DenyList>,
-    /// Where it starts, and its `CLAUDE_PROJECT_DIR`: the project, or a folder of the repository above it.
-    pub folder: PathBuf,
-    /// For one of the person's own settings: where its scripts lie.
-    pub lent: Vec<PathBuf>,
-}
-
-/// What a hook had to say.
-#[derive(Debug)]
-pub struct HookReport {
-    pub answer: HookAnswer,
-    pub said: String,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum HookAnswer {
-    Objects,
-    Asks,
-    Fails,
-    /// Exit code 1 without output. `grep -q … && exit 2` ends so when all is well, so it stops nothing; the person is told.
-    FailsSilently,
-    /// It passes, with something for the model.
-    Adds,
-}
-
-impl Hook {
-    /// `own_name` is Aiex's. For the tool of an MCP server it counts too, and may have `-` in place of `_`.
-    fn matches(&self, claude_name: &str, own_name: &str) -> bool {
-        let pattern = |text: &str| regex::bytes::Regex::new(&format!("(?-u)^(?:{text})$")).ok();
-        let matches_own = || {
-            pattern(&self.matcher.replace('_', "[-_]"))
-                .is_some_and(|it| it.is_match(own_name.as_bytes()))
-        };
-        self.matcher.is_empty()
-            || pattern(&self.matcher).is_none_or(|it| it.is_match(claude_name.as_bytes()))
-            || own_name.starts_with(aiex_contract::EXTERNAL_TOOL_PREFIX) && matches_own()
-    }
-
-    fn is_for(&self, own_name: &str, (tool, input): &HookInput<'_>, root: &Path) -> bool {
-        let holds = |condition: &DenyList| {
-            let file = Path::new(input["file_path"].as_str().unwrap_or_default())
-                .strip_prefix(root)
-                .ok();
-            condition.names_input(tool, input["command"].as_str(), file.and_then(Path::to_str))
-        };
-        self.matches(tool, own_name) && self.condition.as_ref().is_none_or(holds)
-    }
-}
 
 impl Executor {
     pub(in crate::executor) fn has_hooks(&self, event: HookEvent, call: &ToolCall) -> bool {
@@ -226,7 +161,11 @@ impl Executor {
         changes: &[FileChange],
     ) -> Vec<(&Hook, Value)> {
         let root = &self.config.project_root;
-        let name = self.config.policy.deny_list.claude_tool_name(&call.name);
+        let names = &self.config.policy.deny_list;
+        let (own_name, name) = (
+            names.whole_tool_name(&call.name),
+            names.claude_tool_name(&call.name),
+        );
         let inputs = std::cell::LazyCell::new(|| hook_inputs(call, &name, changes, root));
         let mut calls = Vec::new();
         for hook in self
@@ -235,7 +174,7 @@ impl Executor {
         {
             let wanted = inputs
                 .iter()
-                .filter(|input| hook.is_for(&call.name, input, root));
+                .filter(|input| hook.is_for(own_name, input, root));
             calls.extend(wanted.map(|(tool, input)| {
                 (
                     hook,
@@ -261,7 +200,7 @@ impl Executor {
         let executor = Self {
             may_write: Arc::new((may_edit || self.sandbox().can_cover_mounts()).into()),
             prepared: None,
-            ..self.clone()
+            ..self.guarded_for_extension(self.may_start_mix(&script_parts(hook)))
         };
         trail.allowed_with("execute", &hook.script, executor.tier_note(), 0);
         // a model may have written the code that it runs
@@ -273,10 +212,16 @@ impl Executor {
                 hook.event, hook.script
             ));
         }
-        let (answer, said) = match finished {
+        let (answer, mut said) = match finished {
             Ok(finished) => answer_of(&finished)?,
             Err(error) => (HookAnswer::Fails, format!("cannot run: {error}")),
         };
+        if answer == HookAnswer::Fails && executor.hides_history() {
+            said = format!(
+                "{}; .git is hidden from it, as files are unreadable by the policy or a deny list",
+                said.trim()
+            );
+        }
         let said = format!(
             "the {:?} hook `{:.200}` {}",
             hook.event,
@@ -322,8 +267,7 @@ impl Executor {
         }
         self.lend_folders(hook, &mut job)?;
         job.mounts.push(Mount::same(exchange.shown(), Access::Read));
-        let parts =
-            RunCommand::of_words(["sh", "-c", &hook.script].map(str::to_owned).to_vec()).parts();
+        let parts = script_parts(hook);
         let mut locks = Vec::new();
         if self.may_start_mix(&parts) {
             for environment in mix_in_scripts::ENVIRONMENTS {
@@ -424,110 +368,6 @@ impl Executor {
     }
 }
 
-/// `None` when it simply passes.
-fn answer_of(finished: &Finished) -> Option<(HookAnswer, String)> {
-    let answer: Value = serde_json::from_str(&finished.stdout).unwrap_or_default();
-    let specific = &answer["hookSpecificOutput"];
-    let decision = specific["permissionDecision"]
-        .as_str()
-        .or(answer["decision"].as_str());
-    let reasons = [
-        &specific["permissionDecisionReason"],
-        &answer["reason"],
-        &answer["stopReason"],
-    ];
-    let reason = reasons
-        .into_iter()
-        .find_map(Value::as_str)
-        .unwrap_or_default();
-    Some(match finished.exit {
-        Some(0) if matches!(decision, Some("deny" | "block")) || answer["continue"] == false => {
-            (HookAnswer::Objects, format!("objects: {reason}"))
-        }
-        Some(0) if decision == Some("ask") => (HookAnswer::Asks, format!("asks: {reason}")),
-        Some(0) if specific["updatedInput"].is_object() => (
-            HookAnswer::Asks,
-            "wants to change the call, which Aiex does not do".to_owned(),
-        ),
-        Some(0) => (
-            HookAnswer::Adds,
-            format!("adds: {}", specific["additionalContext"].as_str()?),
-        ),
-        Some(2) => (
-            HookAnswer::Objects,
-            format!("objects: {}", finished.combined()),
-        ),
-        Some(1) if finished.combined().is_empty() => (
-            HookAnswer::FailsSilently,
-            "exited with 1 and printed nothing, which counts as a pass; if it is meant as one, end the hook with `exit 0`".to_owned(),
-        ),
-        _ if finished
-            .combined()
-            .to_lowercase()
-            .contains("read-only file system") =>
-        {
-            (
-                HookAnswer::Fails,
-                format!(
-                    "failed, as only a hook after an edit may change the project's files: {:.500}",
-                    finished.combined()
-                ),
-            )
-        }
-        _ => (
-            HookAnswer::Fails,
-            format!(
-                "failed in the sandbox, {}: {}",
-                finished.end(),
-                finished.combined()
-            ),
-        ),
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_matcher_may_use_either_name_of_a_servers_tool() {
-        for (matcher, claude_name, own_name, matches) in [
-            (
-                "mcp__my_db__.*",
-                "mcp__my_db__drop",
-                "mcp__my-db__drop",
-                true,
-            ),
-            (
-                "mcp__my-db__.*",
-                "mcp__my_db__drop",
-                "mcp__my-db__drop",
-                true,
-            ),
-            (
-                "mcp__my_db__.*",
-                "mcp__my-db__drop",
-                "mcp__my-db__drop",
-                true,
-            ),
-            (
-                "mcp__mail__.*",
-                "mcp__my_db__drop",
-                "mcp__my-db__drop",
-                false,
-            ),
-            ("run_command", "Bash", "run_command", false),
-        ] {
-            let hook = Hook {
-                event: HookEvent::PreToolUse,
-                matcher: matcher.to_owned(),
-                script: String::new(),
-                timeout_ms: None,
-                condition: None,
-                folder: PathBuf::new(),
-                lent: Vec::new(),
-            };
-            assert_eq!(hook.matches(claude_name, own_name), matches, "{matcher}");
-        }
-    }
+fn script_parts(hook: &Hook) -> Vec<Vec<String>> {
+    RunCommand::of_words(["sh", "-c", &hook.script].map(str::to_owned).to_vec()).parts()
 }

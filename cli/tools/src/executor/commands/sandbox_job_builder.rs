@@ -102,13 +102,14 @@ impl Executor {
         };
         let build = self.build_directory(start.project, start.environment);
         create_private(&build)?;
-        let (lent, keys) = (self.toolchain_directories().into_iter(), self.hex_keys());
-        let lent = lent
-            .flat_map(|place| super::hex_keys::parts_without(place, &keys))
+        let lent = self
+            .toolchain_directories()
+            .into_iter()
             .chain(self.link_into_home())
             .chain(self.history(start.project));
         let mut mounts: Vec<Mount> = lent.map(|it| Mount::same(it, Access::Read)).collect();
         mounts.extend(self.outside_mounts());
+        let mut mounts = self.without_hex_keys(mounts)?;
         mounts.extend(project);
         mounts.push(Mount::same(&build, Access::Write));
         mounts.extend(
@@ -222,12 +223,28 @@ impl Executor {
         self.search_path().within(first, &lent)
     }
 
-    /// `HEX_HOME` may lie in the toolchain, as when it is also `MIX_HOME`.
+    /// `HEX_HOME` may lie in what may be read outside, or in the toolchain, as when it is also `MIX_HOME`.
+    pub(super) fn without_hex_keys(&self, mut mounts: Vec<Mount>) -> Result<Vec<Mount>> {
+        for to in super::hex_keys::shown_by(&mounts, &self.hex_keys()) {
+            mounts.push(if self.sandbox().can_move_mounts() {
+                Mount {
+                    from: self.empty_file()?,
+                    to,
+                    access: Access::Read,
+                }
+            } else {
+                Mount::same(to, Access::Hidden)
+            });
+        }
+        Ok(mounts)
+    }
+
     fn hex_keys(&self) -> Vec<PathBuf> {
         let of_shim = self.toolchain().into_iter().map(|it| &it.variables);
         let variables = of_shim.chain([&self.config.variables]);
         let files = variables.flat_map(super::hex_keys::files);
-        files.filter_map(|file| file.canonicalize().ok()).collect()
+        let real = files.filter_map(|file| file.canonicalize().ok());
+        Vec::from_iter(std::collections::BTreeSet::from_iter(real))
     }
 
     /// None of them holds the project or the state: a home directory is never lent whole.

@@ -46,9 +46,10 @@ impl Executor {
             environment: "dev",
             limit: Duration::MAX,
         };
+        let starts_mix = program.ends_with("mix") || words.iter().any(|word| word == "mix");
         let writer = Self {
             may_write: Arc::new(true.into()),
-            ..self.under(file_rules)
+            ..self.under(file_rules).guarded_for_extension(starts_mix)
         };
         let mut job = writer.masked(writer.project_job(&start)?)?;
         // it may start before the policy is known, so it gets no grant that one could forbid

@@ -265,3 +265,37 @@ fn a_guard_stops_only_the_joined_edit_that_it_objects_to() {
     assert!(!project.path("CHANGELOG").exists());
     assert_eq!(project.text("a.txt") + &project.text("b.txt"), "newnew");
 }
+
+#[test]
+fn a_read_rule_closes_the_history_to_a_hook() {
+    let script = "git show HEAD:a.pem";
+    let project = with_hook(script, Attendance::Asked);
+    let hook = Hook {
+        event: HookEvent::Stop,
+        matcher: String::new(),
+        script: script.to_owned(),
+        timeout_ms: None,
+        condition: None,
+        folder: project.path("."),
+        lent: Vec::new(),
+    };
+    let project = project.reopened(Policy {
+        grants: vec![Grant::Hook(script.to_owned())],
+        hooks: vec![hook.clone()],
+        ..Policy::default()
+    });
+    project.put("a.pem", "s3cret");
+    for words in [&["init"][..], &["add", "."], &["commit", "-m", "Begin"]] {
+        git(&project.path("."), words);
+    }
+    let mut rules = aiex_tools::Restrictions::default();
+    let stop = |rules: &_| project.executor.stop_hook(&hook, rules, "session", false);
+    assert!(stop(&rules).is_none());
+    rules.unreadable.push(aiex_tools::PathRule {
+        paths: vec!["*.pem".into()],
+        except: Vec::new(),
+        explanation: "ask the lead".into(),
+    });
+    let said = stop(&rules).expect("Git fails").said;
+    assert!(said.contains(".git is hidden"), "{said}");
+}
