@@ -31,8 +31,9 @@ pub(super) fn create(invocation: &Invocation, args: CreateServer) -> Result<Exit
     let workplace = invocation.workplace()?;
     let transport = with_options(transport_of(invocation, &workplace, &args)?, &args)?;
     crate::inventory::check_server(invocation, &workplace, &name, &transport)?;
-    let place = invocation.tools_place(&workplace, &invocation.settings(None)?);
-    let _logs_in_anew = std::fs::remove_file(workplace.state.login_file(&transport.address()));
+    let mut place = invocation.tools_place(&workplace, &invocation.settings(None)?);
+    place.state = place.state.with_new_logins();
+    let _left_by_a_failed_try = std::fs::remove_file(place.state.login_file(&transport.address()));
     let proposed = workplace
         .setup
         .oauth_clients
@@ -58,6 +59,7 @@ pub(super) fn create(invocation: &Invocation, args: CreateServer) -> Result<Exit
         }
     })?;
     let server = mcp_servers::add(&workplace.state, name, transport, listed)?;
+    mcp_servers::keep_new_login(&place, &server.transport)?;
     invocation.output.either(&document(&server), |theme| {
         let tools = server.tools.iter().map(|tool| {
             format!(

@@ -48,6 +48,8 @@ const ask = ["ask", "--model", "scripted", "what is wrong?"];
 assert.match(await aiex(create), /^0 .*in your browser/s);
 assert.match(await aiex(["create", "rule", "mcp__tracker__ticket"]), /^0/);
 assert.match(await aiex(ask), /^0 .*✓ mcp__tracker__ticket/s);
+assert.match(await aiex([...create, "--header", "Authorization: wrong"]), /rejects the credentials/);
+assert.match(await aiex(ask), /^0 .*✓ mcp__tracker__ticket/s, "a failed try keeps the login");
 assert.match(await aiex(["remove", "server", "tracker"]), /^0/);
 
 const header = [...create, "--header", "Authorization: ${LOGIN}"];
