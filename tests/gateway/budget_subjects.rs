@@ -43,6 +43,11 @@ fn a_person_is_bound_by_all_that_names_them() -> Result<()> {
         "its usage is forgotten",
     )?;
 
+    world.aiex("create budget requests 900 --per hour --user joe --policy strict")?;
+    world.aiex("create budget requests 800 --per hour --user joe")?;
+    let listed = world.aiex("list budgets --json")?;
+    anyhow::ensure!(listed.contains("strict"), "the policy was reset: {listed}");
+
     let token_id = token.split('_').nth(1).context("no id")?;
     world.aiex_says(
         &format!("create budget requests 1000 --per day --token {token_id}"),

@@ -32,9 +32,9 @@ pub(crate) struct CreateBudget {
     #[command(flatten)]
     pub(crate) subject: BudgetSubject,
     /// How much of a per-minute or hourly limit a node may use during a network partition: nothing (strict), its share
-    /// (floor), or all (open)
-    #[arg(long, value_name = "POLICY", value_parser = ["strict", "floor", "open"], default_value = "floor")]
-    pub(crate) policy: String,
+    /// (floor), or all (open). Unchanged if omitted, and floor for a new budget
+    #[arg(long, value_name = "POLICY", value_parser = ["strict", "floor", "open"])]
+    pub(crate) policy: Option<String>,
     /// How a money budget treats calls to models without a price: free and not counted, or refused. Unchanged if omitted
     #[arg(long, value_name = "WHAT", value_parser = ["free", "refuse"])]
     pub(crate) unpriced: Option<String>,

@@ -8,6 +8,8 @@ use crate::invocation::Invocation;
 use crate::present::{amounts, unpriced_models};
 use aiex_proto::v1::{Budget, SetBudgetReply, SetBudgetRequest};
 
+const USUAL_POLICY: &str = "floor";
+
 pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, Error> {
     let mut budget = budget(args)?;
     let request = SetBudgetRequest {
@@ -15,6 +17,10 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, 
     };
     let set = invocation.call(async |client| Ok(client.set_budget(request).await?))?;
     let output = &invocation.output;
+    if budget.policy.is_empty() {
+        let before = set.before.as_ref().and_then(|it| it.budget.as_ref());
+        budget.policy = before.map_or(USUAL_POLICY, |it| &it.policy).to_owned();
+    }
     if !set.name.is_empty() {
         budget.name.clone_from(&set.name);
     } else if args.subject.user.is_some() && args.subject.model.is_some() {
@@ -97,10 +103,19 @@ fn budget(args: &CreateBudget) -> Result<Budget, Error> {
     let subject = subject.reduce(|user, model| format!("{user},{model}"));
     let subject = subject.unwrap_or_else(|| "all".to_owned());
     let window = args.per.as_deref().unwrap_or("moment");
+    // an empty one stays as it is; other periods have no use for it
+    let omitted_policy = if matches!(window, "minute" | "hour") {
+        ""
+    } else {
+        USUAL_POLICY
+    };
     Ok(Budget {
         name: format!("{}/{window}/{subject}", args.measure),
         amount,
-        policy: args.policy.clone(),
+        policy: args
+            .policy
+            .clone()
+            .unwrap_or_else(|| omitted_policy.to_owned()),
         unpriced: args.unpriced.clone().unwrap_or_default(),
     })
 }

@@ -51,7 +51,7 @@ impl Budgets for BudgetService {
         }
         let wanted = request.into_inner().budget.unwrap_or_default();
         let (name, before) = self.find(&wanted.name).await?;
-        let policy = policy_from_wire(&wanted.policy)?;
+        let policy = policy_from_wire(&wanted.policy)?.or_else(|| Some(before.as_ref()?.policy));
         let unpriced = unpriced_from_wire(&wanted.unpriced)?;
         if let Some(unpriced) = unpriced {
             // Before the amount: a new budget never lets through what it is to refuse.
