@@ -164,14 +164,57 @@ fn brought_in(document: &[u8], user: &str, recorder: &Recorder) -> Result<Vec<Re
             hint: error.hint,
         })?;
     let origin = document.session;
-    let events = document.settled(recorder);
+    let mut events = document.settled(recorder);
     let summary: SessionSummary = project(&events);
     // a file lets nobody in
     let shares = events
         .iter()
         .any(|recorded| matches!(recorded.event, Event::SessionShared { .. }));
     if summary.owner == user && !shares {
+        // erasure by age counts from now, or an old export would be erased as soon as it is back
+        if summary.state() == "archived" {
+            events.push(Recorded {
+                seq: summary.head_seq + 1,
+                at_unix_ms: recorder.at_unix_ms,
+                actor: recorder.actor.clone(),
+                event: Event::SessionArchived,
+            });
+        }
         return Ok(events);
     }
     aiex_session::fork(origin, &events, summary.head_seq, None, recorder).map_err(wrong_point)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_age_of_an_archived_session_counts_from_its_import() {
+        let created = Event::SessionCreated {
+            title: String::new(),
+            project: "shop".to_owned(),
+            owner: "ana".to_owned(),
+            forked_from: None,
+        };
+        let recorded = |(seq, event)| Recorded {
+            seq,
+            at_unix_ms: 1_000,
+            actor: "user:ana".to_owned(),
+            event,
+        };
+        let events = [(1, created), (2, Event::SessionArchived)].map(recorded);
+        let mut document = export_header(SessionId::from_bytes([1; 16]), 2).unwrap();
+        document.extend(export_lines(&events).unwrap());
+        let recorder = Recorder {
+            owner: "ana".to_owned(),
+            actor: "user:ana".to_owned(),
+            at_unix_ms: 9_000,
+        };
+        let summary: SessionSummary = project(&brought_in(&document, "ana", &recorder).unwrap());
+        assert_eq!(
+            (summary.state(), summary.updated_unix_ms),
+            ("archived", 9_000)
+        );
+    }
 }
