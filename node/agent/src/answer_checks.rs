@@ -273,6 +273,7 @@ fn consequences(
     let new = objections.iter().find(|objection| !was_told(objection));
     let call_id = call_id("check", session, turn.number, turn.model_calls, 0);
     let named = format!("`{}`", turn.model);
+    let has = |kind: fn(&Objection) -> bool| objections.iter().any(kind);
     match (new, objections.first()) {
         (_, Some(Objection::NothingCreated)) if offline_fallback::is_below(turn, default_model) => {
             let why = format!("{named} wrote no file; falling back to the offline engine.");
@@ -295,6 +296,14 @@ fn consequences(
         (_, Some(Objection::NothingCreated)) => {
             vec![fail(format!(
                 "{named} wrote no file, so nothing was created"
+            ))]
+        }
+        // a failed verdict has an exit code of its own
+        _ if has(|it| matches!(it, Objection::Unwritten(_)))
+            && !has(|it| matches!(it, Objection::Failing(_))) =>
+        {
+            vec![fail(format!(
+                "the files in the last answer of {named} were rejected, and not written"
             ))]
         }
         _ => Vec::new(),

@@ -436,6 +436,11 @@ async fn without_tools_the_files_of_an_answer_are_one_change_and_its_verdict_is_
     let story = ask_without_tools("Rename total/1 to sum/1.", &[&half]).await;
     assert_eq!((story.run.len(), story.asked), (0, 2));
     assert!(story.answer.contains("Not written: `test/cart_test.exs`"));
+    assert!(
+        matches!(story.end, TurnEnd::Failed { .. }),
+        "{:?}",
+        story.end
+    );
 }
 
 #[tokio::test(start_paused = true)]

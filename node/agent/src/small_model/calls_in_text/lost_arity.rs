@@ -1,4 +1,5 @@
 //! Tells a public function that an answer leaves out, while its name stays, from one whose arity it changes.
+//! Also finds one that it makes private.
 
 use crate::names_in_text::mentions;
 use crate::small_model::request_intent::{orders, removals};
@@ -7,6 +8,8 @@ use std::collections::BTreeMap;
 
 /// Words between a verb and the function that it adds.
 const FILLERS: [&str; 5] = ["a", "the", "new", "public", "function"];
+
+const ASKS_FOR_PRIVATE: [&str; 5] = ["private", "defp", "defmacrop", "defguardp", "hide"];
 
 /// The functions of a text, by name and number of parameters.
 type Functions = BTreeMap<(String, u8), Function>;
@@ -43,6 +46,22 @@ pub(super) fn lost_arity(there: &str, code: &str, request: &str) -> Option<Strin
         replacements.swap_remove(replacement);
     }
     None
+}
+
+/// Returns a public function of `there` that is private in `code` though `request` does not ask for that, as `def total/2`.
+pub(super) fn made_private(there: &str, code: &str, request: &str) -> Option<String> {
+    let words = request.to_lowercase();
+    if ASKS_FOR_PRIVATE.iter().any(|word| mentions(&words, word)) {
+        return None;
+    }
+    let (old, new, removals) = (functions(there), functions(code), removals(request));
+    let ((name, arity), function) = old.iter().find(|((name, arity), function)| {
+        let is_private_now = new
+            .get(&(name.clone(), *arity))
+            .is_some_and(|it| !it.kind.is_public());
+        function.kind.is_public() && is_private_now && !removes(&removals, &old, name, *arity)
+    })?;
+    Some(format!("{} {name}/{arity}", function.kind.keyword()))
 }
 
 fn functions(text: &str) -> Functions {

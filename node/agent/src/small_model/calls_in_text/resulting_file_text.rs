@@ -1,7 +1,7 @@
 //! The text that a file gets when a model writes it into its answer: whole, with a garbled line, or only in part.
 
 use super::garbled_lines::without_broken_change;
-use super::lost_arity::lost_arity;
+use super::lost_arity::{lost_arity, made_private};
 use crate::names_in_text::mentions;
 use crate::small_model::request_intent::removals;
 use aiex_analysis::{FunctionKind, SyntaxError, merge_definitions, syntax_errors};
@@ -24,7 +24,16 @@ pub(super) struct Rewrite<'a> {
 
 impl Rewrite<'_> {
     /// Gives the file's new text, or why `code` cannot be that. No function, test, route or field is lost unless the request says so.
-    pub(super) fn text(&self, mut code: String) -> Result<String, String> {
+    pub(super) fn text(&self, code: String) -> Result<String, String> {
+        let text = self.whole_text(code)?;
+        let there = self.there.filter(|_| is_elixir(self.path));
+        match there.and_then(|there| made_private(there, &text, self.request)) {
+            Some(function) => Err(format!("would make `{function}` private")),
+            None => Ok(text),
+        }
+    }
+
+    fn whole_text(&self, mut code: String) -> Result<String, String> {
         let elides = |code: &str| {
             let is_new = |mark: &&str| {
                 code.matches(mark).count() > self.there.unwrap_or_default().matches(mark).count()
@@ -167,6 +176,21 @@ mod tests {
             assert_eq!(
                 text(request, false, &renamed).unwrap_err(),
                 "would lose `def b`"
+            );
+        }
+    }
+
+    #[test]
+    fn a_function_becomes_private_only_when_the_request_says_so() {
+        let private = THERE.replace("def b", "defp b");
+        assert_eq!(
+            text("Make b/1 private", false, &private).as_ref(),
+            Ok(&private)
+        );
+        for may_merge in [false, true] {
+            assert_eq!(
+                text("Fix a/1", may_merge, &private).unwrap_err(),
+                "would make `def b/1` private"
             );
         }
     }
