@@ -51,6 +51,11 @@ impl ClosedFiles {
         self.count == 0
     }
 
+    /// False when none of the files is an Elixir source.
+    pub fn may_hold_modules(&self) -> bool {
+        self.count > self.named.len() || self.named.iter().any(|path| path.ends_with(".ex"))
+    }
+
     /// Why a path is closed: `denied by the policy's rule "billing"`.
     pub fn explanation(&self, path: &str) -> Option<&str> {
         let rule = self.rules.iter().find(|rule| rule.covers(path))?;

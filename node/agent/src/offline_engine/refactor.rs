@@ -82,11 +82,12 @@ pub(super) fn run(
     let edited = replay.try_call(EditFiles::NAME, || edit_request(&plan, &sources))?;
     if edited.was_refused() {
         let message = format!("nothing was changed: {}", first_line(&edited.output));
-        return Err(EngineRefusal::new(
-            message,
-            "if the files have changed meanwhile, run it again",
-        )
-        .into());
+        let hint = if message.ends_with("in .aiex.toml") {
+            "change .aiex.toml, or add --dry-run to see the change"
+        } else {
+            "if the files have changed meanwhile, run it again"
+        };
+        return Err(EngineRefusal::new(message, hint).into());
     }
     if let Some(rollback) = roll_back_if_failed(&edited, &originals(&plan, &sources), replay)? {
         return match without_read_variables(request, &plan, &edited) {
@@ -106,7 +107,7 @@ pub(super) fn run(
     if edited.was_skipped("compile") {
         plan.warnings.extend(unproved(&plan)?);
     }
-    Ok(outcome(request, &plan, &describe(&plan), &edited.output))
+    Ok(outcome(request, &plan, &describe(&plan), &edited))
 }
 
 /// Scripts are searched by the verification, which a dry run lacks, for the public names that the claim removes.
@@ -124,15 +125,20 @@ fn unsearched_scripts(claim: &[String]) -> &'static str {
     }
 }
 
-fn outcome(request: &Request, plan: &Plan, described: &str, verdict: &str) -> String {
+fn outcome(request: &Request, plan: &Plan, described: &str, edited: &ToolResult) -> String {
+    let is_compiled = !edited.was_skipped("compile");
     let is_certain = plan
         .warnings
         .iter()
         .all(|warning| warning.weight != Weight::Code)
-        && !verdict.contains("check manually:");
+        && !edited.output.contains("check manually:");
     let mut done = format!(
         "{}: {}.\n\n{described}",
-        if is_certain { "Done" } else { "Changed" },
+        if is_certain && is_compiled {
+            "Done"
+        } else {
+            "Changed"
+        },
         plan.title
     );
     if request.operation == Refactoring::UnderscoreUnused && !request.name.is_empty() {
@@ -141,6 +147,9 @@ fn outcome(request: &Request, plan: &Plan, described: &str, verdict: &str) -> St
     }
     if !is_certain {
         done.push_str("\nCheck the places above: they may still use the old code, and passing tests do not rule that out.\n");
+    }
+    if !is_compiled {
+        done.push_str("\nThe project was not compiled, and no test ran. Once it compiles, run `aiex verify changes`.\n");
     }
     done
 }

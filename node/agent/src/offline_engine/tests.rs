@@ -267,9 +267,32 @@ fn a_rename_is_one_guarded_call_and_a_dry_run_none() {
         done.contains("Done: rename Shop.Cart.add/2 to plus"),
         "{done}"
     );
+    let unchecked = rename(false)
+        .answered("compile skipped: it failed before", false)
+        .answer();
+    assert!(
+        unchecked.starts_with("Changed: ") && unchecked.contains("no test ran"),
+        "{unchecked}"
+    );
     let preview = rename(true).answer();
     assert!(preview.contains("+  def plus(a, b)"), "{preview}");
     assert!(preview.contains("were not searched for"), "{preview}");
+}
+
+#[test]
+fn a_short_name_is_not_guessed_where_a_hidden_file_may_define_it() {
+    let closed = r#"{"rules": [{"paths": ["lib/cart.ex"], "except": [], "explanation": "denied"}], "named": ["lib/cart.ex"], "count": 1}"#;
+    let explain = |target: &str, more: &[_]| {
+        let target = target.to_owned();
+        Turn::beside(Task::Explain { target }, more)
+    };
+    let hidden = [(aiex_contract::CLOSED_FILES_PATH, closed)];
+    for target in ["Cart", "Cart.add/2"] {
+        assert!(explain(target, &[]).answer().contains("Shop.Cart"));
+        let refusal = explain(target, &hidden).refusal();
+        assert!(refusal.message.contains("may mean Shop.Cart"), "{refusal}");
+    }
+    assert!(explain("Shop.Cart.add", &hidden).answer().contains("Adds."));
 }
 
 #[test]
