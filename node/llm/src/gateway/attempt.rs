@@ -61,6 +61,15 @@ impl Candidate {
     }
 }
 
+/// How long an attempt may wait for its first output.
+#[derive(Clone, Copy)]
+struct AttemptTime {
+    /// Of the whole call.
+    deadline_ms: u64,
+    /// Whether another target is left to try.
+    has_spare: bool,
+}
+
 /// What to do next.
 enum NextAttempt {
     Attempt { index: usize, ticket: Ticket },
@@ -127,11 +136,16 @@ async fn try_targets<Q: Redactable>(
             ::metrics::counter!(metrics::RETRIES_TOTAL).increment(1);
         }
         (attempts, number) = (attempts + 1, number + 1);
+        let has_spare = attempts < inner.config.retry.attempts_max && has_spare(&candidates, index);
         let candidate = &mut candidates[index];
         let target = &candidate.target;
         let meter = meters.of(target);
         let chosen = (target, ticket, number);
-        let error = match attempt(inner, meter, chosen, question, deadline_ms).await {
+        let time = AttemptTime {
+            deadline_ms,
+            has_spare,
+        };
+        let error = match attempt(inner, meter, chosen, question, time).await {
             Ok(committed) => return Ok(committed),
             Err(error) => error,
         };
@@ -163,6 +177,12 @@ async fn try_targets<Q: Redactable>(
         }
         last = Some(error);
     }
+}
+
+/// True when a target beside the chosen one has not failed in this call.
+fn has_spare(candidates: &[Candidate], chosen: usize) -> bool {
+    let mut all = candidates.iter().enumerate();
+    all.any(|(index, it)| index != chosen && !it.excluded && it.failures == 0)
 }
 
 /// The first target that may be asked now, else the shortest wait worth waiting for.
@@ -240,7 +260,7 @@ async fn attempt<Q: Redactable>(
     meter: &dyn Meter,
     (target, ticket, number): (&Arc<Target>, Ticket, u32),
     question: &Q,
-    deadline_ms: u64,
+    time: AttemptTime,
 ) -> Result<Committed<Q>, Error> {
     let redacted = inner.redactor.for_target(target, question)?;
     let mut intent = redacted.intent(&target.name);
@@ -265,7 +285,7 @@ async fn attempt<Q: Redactable>(
         target,
         (ticket, account),
         limited.as_ref().unwrap_or(&*redacted.call),
-        deadline_ms,
+        time,
     )
     .await;
     match steps {
@@ -294,10 +314,18 @@ async fn commit<Q: CallKind>(
     target: &Arc<Target>,
     (ticket, mut account): (Ticket, Account),
     question: &Q,
-    deadline_ms: u64,
+    AttemptTime {
+        deadline_ms,
+        has_spare,
+    }: AttemptTime,
 ) -> Result<Steps<Q>, Error> {
     let started_ms = inner.clock.now_ms();
-    let patience_ms = question.patience_ms(&target.timeouts);
+    let patience_ms = if question.is_answered_whole() && !has_spare {
+        // asking the same model again would only pay for its work twice
+        target.timeouts.total_ms
+    } else {
+        target.timeouts.first_output_ms
+    };
     let until_ms = started_ms.saturating_add(patience_ms).min(deadline_ms);
     let first = async {
         let mut steps = question.ask(&*target.provider, &target.model).await?;

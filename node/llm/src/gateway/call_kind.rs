@@ -1,7 +1,6 @@
 //! The kinds of call that share one loop: what the agent asks, what somebody's own tool asks, and what it wants embedded.
 
 use crate::client_call::{ClientCall, ClientStep};
-use crate::config::TimeoutConfig;
 use crate::embedding_call::{EmbeddingAnswer, EmbeddingCall};
 use crate::error::Error;
 use crate::metering_trait::Intent;
@@ -38,8 +37,8 @@ pub(super) trait CallKind: Sized + Sync + 'static {
         None
     }
 
-    /// The longest wait for the first step.
-    fn patience_ms(&self, timeouts: &TimeoutConfig) -> u64;
+    /// True when the first step is the whole answer, so that a slow provider is as silent as one that hangs.
+    fn is_answered_whole(&self) -> bool;
 
     /// Asks one provider, once.
     fn ask(
@@ -80,8 +79,8 @@ impl CallKind for ModelRequest {
         }
     }
 
-    fn patience_ms(&self, timeouts: &TimeoutConfig) -> u64 {
-        timeouts.first_output_ms
+    fn is_answered_whole(&self) -> bool {
+        false
     }
 
     fn ask(
@@ -156,12 +155,8 @@ impl CallKind for ClientCall {
         Some(limited.map_err(translate::error))
     }
 
-    /// A whole answer comes when the model has finished, however long that takes.
-    fn patience_ms(&self, timeouts: &TimeoutConfig) -> u64 {
-        match self.is_streamed() {
-            true => timeouts.first_output_ms,
-            false => timeouts.total_ms,
-        }
+    fn is_answered_whole(&self) -> bool {
+        !self.is_streamed()
     }
 
     fn ask(
@@ -200,8 +195,8 @@ impl CallKind for EmbeddingCall {
         }
     }
 
-    fn patience_ms(&self, timeouts: &TimeoutConfig) -> u64 {
-        timeouts.total_ms
+    fn is_answered_whole(&self) -> bool {
+        true
     }
 
     fn ask(

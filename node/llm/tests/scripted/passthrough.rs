@@ -117,6 +117,18 @@ async fn before_the_first_output_the_next_target_answers() {
 }
 
 #[tokio::test]
+async fn a_whole_answer_that_does_not_come_is_asked_of_the_next_target() {
+    let step = Step::text("never").fault(Fault::StallBeforeHeaders { ms: 60_000 });
+    let world = World::of(Dialect::OpenAi, Script::of_steps([step]))
+        .timeouts(|timeouts| timeouts.first_output_ms = 150)
+        .with_spare()
+        .start()
+        .await;
+    let answer = world.gateway.pass(call(CHAT, "")).await.unwrap();
+    assert_eq!(answer.target, "spare/scripted");
+}
+
+#[tokio::test]
 async fn behind_it_the_answer_ends_with_an_error_of_the_clients_dialect() {
     let faults = [
         (Fault::Cut { after_bytes: 1_500 }, ErrorKind::Cut),
