@@ -26,6 +26,22 @@ impl RulesFor {
             if !sent.contains(Path::new(name)) && !unreadable.iter().any(|rule| rule.covers(name)))
     }
 
+    /// A worker follows the repository only in the project's folder. `list` is the JSON that is sent.
+    pub(crate) fn warning_about(&self, list: &[u8]) -> Option<String> {
+        let Self::Sending { .. } = self else {
+            return None;
+        };
+        let list: RuleFiles = serde_json::from_slice(list).ok()?;
+        let names = list.files.iter().map(RuleFile::name);
+        let above = Vec::from_iter(names.filter(|name| name.starts_with("../")));
+        (!above.is_empty()).then(|| {
+            format!(
+                "a worker has only the project's folder, so it keeps these rules as they are now, also if later commits change or delete them: {}",
+                above.join(", ")
+            )
+        })
+    }
+
     pub(crate) fn adapt(&self, list: &mut RuleFiles) {
         match self {
             Self::ThisMachine => {}
@@ -45,5 +61,31 @@ impl RulesFor {
                 list.files = general.chain(&found).chain(specific).cloned().collect();
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sending_warns_of_rules_above_the_project() {
+        let outside = |name: &str| RuleFile::Outside {
+            name: name.to_owned(),
+            text: String::new(),
+            is_in_project: false,
+        };
+        let list = RuleFiles {
+            files: vec![outside("personal AGENTS.md"), outside("../CLAUDE.md")],
+            ..RuleFiles::default()
+        };
+        let list = serde_json::to_vec(&list).unwrap();
+        let sending = RulesFor::Sending {
+            sent: BTreeSet::new(),
+            unreadable: Vec::new(),
+        };
+        let warning = sending.warning_about(&list).unwrap();
+        assert!(warning.ends_with("them: ../CLAUDE.md"), "{warning}");
+        assert_eq!(RulesFor::ThisMachine.warning_about(&list), None);
     }
 }

@@ -52,6 +52,9 @@ pub async fn send_sources(
         let (tree, rule_list, importers) = walk_tree(place, closed).await?;
         if walk == 0 {
             tell_skipped(&tree, tell);
+            if let Some(warning) = place.person.purpose.warning_about(&rule_list) {
+                tell(Notice::Warning(&warning));
+            }
         }
         tell(Notice::Progress("comparing with the cluster"));
         let request = SyncRequest {
