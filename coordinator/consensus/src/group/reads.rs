@@ -127,8 +127,8 @@ fn read_error(error: RaftError<TypeConfig, LinearizableReadError<TypeConfig>>) -
         RaftError::APIError(LinearizableReadError::ForwardToLeader(to)) => Error::NotLeader {
             hint: to.leader_id.map(NodeId),
         },
-        RaftError::APIError(other) => Error::Unavailable {
-            reason: other.to_string(),
+        RaftError::APIError(LinearizableReadError::QuorumNotEnough(_)) => Error::Unavailable {
+            reason: "there is no quorum, as most of its replicas did not answer".to_owned(),
         },
         RaftError::Fatal(fatal) => fatal_error(&fatal),
     }
