@@ -101,6 +101,28 @@ fn what_a_library_may_call_keeps_its_name() {
 }
 
 #[test]
+fn clauses_that_cannot_be_overridden_are_not_joined_or_left_behind() {
+    let project = jobs();
+    let base = "defmodule Acme.Base do\n  defmacro __using__(_) do\n    quote do\n      def greet(:base), do: 0\n      defp rank(:base), do: 0\n      def base_rank, do: rank(:base)\n    end\n  end\nend\n";
+    project.put("lib/base.ex", base);
+    let card = "defmodule Demo.Card do\n  use Acme.Base\n  defp rank(x), do: x\n  def title(x), do: rank(x)\nend\n";
+    project.put("lib/card.ex", card);
+    for (old, new, claim, reason) in [
+        (
+            "title(",
+            "greet(",
+            "+def Demo.Card.greet/1",
+            "would get calls",
+        ),
+        ("rank(", "place(", "-defp Demo.Card.rank/1", "stay behind"),
+    ] {
+        let outcome = rename(&project, "lib/card.ex", old, new, &[claim]);
+        assert!(outcome.output.contains(reason), "{}", outcome.output);
+        assert_eq!(project.text("lib/card.ex"), card);
+    }
+}
+
+#[test]
 fn a_function_that_a_library_wraps_is_the_modules_own() {
     let project = jobs();
     // as Phoenix does with a component that has `attr`

@@ -20,7 +20,7 @@ defmodule Aiex.Claim do
     for {module, _} <- Application.get_all_env(@notes), do: Application.delete_env(@notes, module)
 
     for {_, _, module, _} <- parse(lines),
-        do: Application.put_env(@notes, module, %{uses: [], brought: nil, line: 1})
+        do: Application.put_env(@notes, module, %{uses: [], brought: nil, injected: [], line: 1})
 
     Code.put_compiler_option(
       :tracers,
@@ -56,7 +56,11 @@ defmodule Aiex.Claim do
 
   def trace({:on_module, _binary, _}, env) do
     brought = if Module.open?(env.module), do: Module.overridables_in(env.module), else: []
-    note(env.module, &%{&1 | brought: &1.brought || brought, line: env.line})
+
+    note(
+      env.module,
+      &%{&1 | brought: &1.brought || brought, injected: injected(env, &1.uses), line: env.line}
+    )
   end
 
   # What a library makes overridable after the module's body is the module's own function, which it wraps.
@@ -71,6 +75,17 @@ defmodule Aiex.Claim do
   end
 
   def trace(_event, _env), do: :ok
+
+  # Functions with clauses from `use` or `@before_compile`: `:shared` if the module has written some, too.
+  defp injected(%{module: module} = env, uses) do
+    lines = [env.line | Keyword.values(uses)]
+    injected? = fn {meta, _, _, _} -> meta[:context] != nil and meta[:line] in lines end
+
+    for function <- if(Module.open?(module), do: Module.definitions_in(module), else: []),
+        {:v1, _kind, _meta, clauses} <- [Module.get_definition(module, function)],
+        Enum.any?(clauses, injected?),
+        do: {function, if(Enum.all?(clauses, injected?), do: :alone, else: :shared)}
+  end
 
   # One process compiles a module, so nobody else writes its note.
   defp note(module, change) do
@@ -147,8 +162,14 @@ defmodule Aiex.Claim do
         does = if sign == "-", do: "is called now instead", else: "would be replaced"
         [at(module, "`use` brings another #{shown} to #{module_shown}, which #{does}")]
 
+      sign == "+" and {function, :shared} in noted(module).injected ->
+        [at(module, "`use` brings another #{shown} to #{module_shown}, which would get calls")]
+
       left? ->
         [at(module, "#{module_shown} still has #{shown}")]
+
+      sign == "-" and {function, :alone} in noted(module).injected ->
+        [at(module, "`use` brings clauses of #{shown} to #{module_shown}, which stay behind")]
 
       true ->
         []
@@ -197,7 +218,8 @@ defmodule Aiex.Claim do
 
   defp beams(name), do: Enum.flat_map(:code.get_path(), &Path.wildcard("#{&1}/#{name}"))
 
-  defp noted(module), do: Application.get_env(@notes, module, %{uses: [], brought: [], line: 1})
+  defp noted(module),
+    do: Application.get_env(@notes, module, %{uses: [], brought: [], injected: [], line: 1})
 
   # At the `use` that brings the behaviour, at the only one there is, or where the module begins.
   defp at(module, message, used \\ nil) do
