@@ -213,3 +213,16 @@ fn settings_that_a_hook_creates_are_disabled() -> Result<()> {
     }
     Ok(())
 }
+
+#[test]
+fn a_denied_module_is_not_explained_as_another_with_its_last_name() -> Result<()> {
+    let world = World::shop()?;
+    let settings = json!({"permissions": {"deny": ["Read(./lib/hidden.ex)"]}});
+    world.write(".claude/settings.json", settings.to_string())?;
+    world.write("lib/hidden.ex", "defmodule Price do\nend\n")?;
+    let ran = world.run(&["explain", "code", "Price"])?;
+    ran.expect(1)?;
+    check_has(&ran.stderr, &["Price is defined in lib/hidden.ex"])?;
+    world.run(&["explain", "code", "Shop.Price"])?.expect(0)?;
+    Ok(())
+}

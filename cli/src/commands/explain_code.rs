@@ -10,9 +10,10 @@ use crate::invocation::Invocation;
 use crate::project::Project;
 use crate::turn::{self, Order};
 use aiex_analysis::refactor::target_at;
-use aiex_analysis::{Explanation, TracedCalls, explain};
-use aiex_contract::Task;
+use aiex_analysis::{Explanation, Target, TracedCalls, explain};
+use aiex_contract::{ErrorCode, Task};
 use serde::Serialize;
+use std::collections::BTreeMap;
 use std::path::Path;
 
 pub(super) fn run(invocation: &Invocation, args: ExplainCode) -> Result<Exit, Error> {
@@ -23,6 +24,7 @@ pub(super) fn run(invocation: &Invocation, args: ExplainCode) -> Result<Exit, Er
     } else {
         code_target::resolve(&args.target, cwd, &project.root)?
     };
+    check_not_excluded(invocation, &project.root, &target)?;
     let compiled = if project.has_mix() {
         remember_compiler_facts(invocation, &invocation.workplace()?, Some(&target))?
     } else {
@@ -39,6 +41,41 @@ pub(super) fn run(invocation: &Invocation, args: ExplainCode) -> Result<Exit, Er
         change: Default::default(),
     };
     turn::run(invocation, order)
+}
+
+/// A node never sees an excluded file, and would take `Cart` for `Shop.Cart`.
+fn check_not_excluded(invocation: &Invocation, root: &Path, target: &str) -> Result<(), Error> {
+    let excluded = invocation.workplace()?.excluded()?;
+    if excluded.is_empty() {
+        return Ok(());
+    }
+    // `exclude` is also how a tree that is too large to read becomes usable
+    let Ok(sources) = Sources::read(Path::new("."), root) else {
+        return Ok(());
+    };
+    let (left_out, sent): (BTreeMap<_, _>, BTreeMap<_, _>) = sources
+        .files
+        .into_iter()
+        .partition(|(path, _)| excluded.covers(Path::new(path)));
+    let graph = graph_of(&left_out);
+    let Ok(Target::Module { name: module } | Target::Function { module, .. }) =
+        graph.resolve(target)
+    else {
+        return Ok(());
+    };
+    let only_there = graph
+        .module(&module)
+        .filter(|_| target.contains(&module) && graph_of(&sent).module(&module).is_none());
+    only_there.map_or(Ok(()), |(_, file)| {
+        Err(Error::refused(
+            ErrorCode::NotFound,
+            format!(
+                "{module} is defined in {}, which is not sent to a node",
+                file.path
+            ),
+            "see exclude in .aiex.toml, and the deny and ask lists in .claude/settings.json",
+        ))
+    })
 }
 
 /// The line that programs read statements from, each with its places.

@@ -20,6 +20,9 @@ pub struct ClosedFiles {
     rules: Vec<PathRule>,
     named: Vec<String>,
     count: usize,
+    /// Whether one of them is an Elixir source.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    has_sources: bool,
 }
 
 impl ClosedFiles {
@@ -42,6 +45,7 @@ impl ClosedFiles {
                 closed.named.push(path.to_owned());
             }
             closed.count += 1;
+            closed.has_sources |= path.ends_with(".ex");
         }
         closed
     }
@@ -52,8 +56,8 @@ impl ClosedFiles {
     }
 
     /// False when none of the files is an Elixir source.
-    pub fn may_hold_modules(&self) -> bool {
-        self.count > self.named.len() || self.named.iter().any(|path| path.ends_with(".ex"))
+    pub const fn may_hold_modules(&self) -> bool {
+        self.has_sources
     }
 
     /// Why a path is closed: `denied by the policy's rule "billing"`.

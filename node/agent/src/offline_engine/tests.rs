@@ -281,7 +281,7 @@ fn a_rename_is_one_guarded_call_and_a_dry_run_none() {
 
 #[test]
 fn a_short_name_is_not_guessed_where_a_hidden_file_may_define_it() {
-    let closed = r#"{"rules": [{"paths": ["lib/cart.ex"], "except": [], "explanation": "denied"}], "named": ["lib/cart.ex"], "count": 1}"#;
+    let closed = r#"{"rules": [{"paths": ["lib/cart.ex"], "except": [], "explanation": "denied"}], "named": ["lib/cart.ex"], "count": 1, "has_sources": true}"#;
     let explain = |target: &str, more: &[_]| {
         let target = target.to_owned();
         Turn::beside(Task::Explain { target }, more)
