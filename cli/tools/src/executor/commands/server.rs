@@ -46,7 +46,11 @@ impl Executor {
             environment: "dev",
             limit: Duration::MAX,
         };
-        let starts_mix = program.ends_with("mix") || words.iter().any(|word| word == "mix");
+        let line = [program.display().to_string()]
+            .into_iter()
+            .chain(words.iter().cloned());
+        let parts = aiex_tool_calls::RunCommand::of_words(line.collect()).parts();
+        let starts_mix = program.ends_with("mix") || self.may_start_mix(&parts);
         let writer = Self {
             may_write: Arc::new(true.into()),
             ..self.under(file_rules).guarded_for_extension(starts_mix)
