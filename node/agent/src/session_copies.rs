@@ -65,7 +65,10 @@ impl Agent {
     ) -> Result<SessionSummary, Error> {
         let user = permit.principal().user.clone();
         let recorder = self.recorder(&user);
-        let events = tasks::computing(move || brought_in(&document, &user, &recorder)).await?;
+        let erases_by_age = self.config().erase_archived_after_days > 0.0;
+        let events =
+            tasks::computing(move || brought_in(&document, &user, &recorder, erases_by_age))
+                .await?;
         let mut copy = SessionCopy::new(self.dependencies(), target, "import");
         let write = async move {
             copy.hide().await?;
@@ -156,7 +159,12 @@ async fn append_once(store: &dyn EventStore, append: Append) -> Result<(), Store
 }
 
 /// The events of an imported document, as a fork unless the document is the caller's own.
-fn brought_in(document: &[u8], user: &str, recorder: &Recorder) -> Result<Vec<Recorded>, Error> {
+fn brought_in(
+    document: &[u8],
+    user: &str,
+    recorder: &Recorder,
+    erases_by_age: bool,
+) -> Result<Vec<Recorded>, Error> {
     let document: SessionDocument =
         aiex_session::import(document).map_err(|error| Error::Rejected {
             code: ErrorCode::InvalidArgument,
@@ -172,7 +180,7 @@ fn brought_in(document: &[u8], user: &str, recorder: &Recorder) -> Result<Vec<Re
         .any(|recorded| matches!(recorded.event, Event::SessionShared { .. }));
     if summary.owner == user && !shares {
         // erasure by age counts from now, or an old export would be erased as soon as it is back
-        if summary.state() == "archived" {
+        if erases_by_age && summary.state() == "archived" {
             events.push(Recorded {
                 seq: summary.head_seq + 1,
                 at_unix_ms: recorder.at_unix_ms,
@@ -211,7 +219,10 @@ mod tests {
             actor: "user:ana".to_owned(),
             at_unix_ms: 9_000,
         };
-        let summary: SessionSummary = project(&brought_in(&document, "ana", &recorder).unwrap());
+        let imported =
+            |erases_by_age| brought_in(&document, "ana", &recorder, erases_by_age).unwrap();
+        assert_eq!(imported(false), events);
+        let summary: SessionSummary = project(&imported(true));
         assert_eq!(
             (summary.state(), summary.updated_unix_ms),
             ("archived", 9_000)
