@@ -51,7 +51,7 @@ impl LocalNode {
             }
             is_due
         };
-        if self.group(group).is_some() || !self.remote_leaders.with(group, begin) {
+        if self.member_replica(group).is_some() || !self.remote_leaders.with(group, begin) {
             return;
         }
         let mut answers = FuturesUnordered::new();

@@ -128,7 +128,7 @@ impl LocalNode {
     /// Returns who leads `group`. Where this node cannot tell, others are asked, `attempt` by attempt: who leads may not
     /// know yet where this node is.
     pub(crate) fn leader(&self, group: GroupId, attempt: usize) -> Leader {
-        if let Some(here) = self.group(group) {
+        if let Some(here) = self.member_replica(group) {
             let leader = here.leadership().borrow().leader;
             match leader.filter(|node| !self.is_silent(*node)) {
                 Some(node) if node != self.node => return Leader::There(node),
@@ -147,6 +147,20 @@ impl LocalNode {
             0 => Leader::Unknown,
             count => Leader::There(candidates[attempt % count]),
         }
+    }
+
+    /// This node's replica, unless the shard has moved away. Such a replica stays for a while, but gets no more entries and
+    /// hears of no election.
+    pub(crate) fn member_replica(&self, group: GroupId) -> Option<Arc<Group>> {
+        let here = self.group(group)?;
+        if here.leadership().borrow().leader == Some(self.node) {
+            return Some(here);
+        }
+        let table = self.table();
+        let has_moved = table.shard(ShardId(group.0)).is_some_and(|entry| {
+            !entry.replicas.contains(&self.node) && !entry.holders.contains(&self.node)
+        });
+        (!has_moved).then_some(here)
     }
 
     /// Other nodes that may lead `group` and are not known to be silent, the likeliest first.
@@ -282,7 +296,7 @@ impl LocalNode {
             Leader::There(node) => (self.remote_read_index(node, group).await?, Some(node)),
             Leader::Unknown => return Err(no_leader()),
         };
-        if let Some(here) = self.group(group) {
+        if let Some(here) = self.member_replica(group) {
             let mut applied = here.applied();
             let caught_up = applied.wait_for(|at| *at >= index);
             let limit = if leader.is_some() {

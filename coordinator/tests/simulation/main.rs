@@ -92,6 +92,7 @@ fn simulate(seed: u64) {
         "draining_candidate" => scenarios::draining_candidate(&mut world),
         "shrink_beside_silence" => scenarios::shrink_beside_silence(&mut world),
         "owner_without_replica" => scenarios::owner_without_replica(&mut world),
+        "owner_after_move" => scenarios::owner_after_move(&mut world),
         "restart_after_move" => scenarios::restart_after_move(&mut world),
         "interrupted_erasure" => scenarios::interrupted_erasure(&mut world),
         "failover" => scenarios::failover(&mut world),
@@ -179,6 +180,11 @@ fn a_group_does_not_shrink_onto_a_silent_node() {
 #[test]
 fn a_node_without_a_replica_finds_a_new_leader() {
     play_seeds(scenario_seeds(), Some("owner_without_replica"));
+}
+
+#[test]
+fn a_node_whose_replica_has_just_moved_finds_a_new_leader() {
+    play_seeds(scenario_seeds(), Some("owner_after_move"));
 }
 
 #[test]

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use aiex_coordinator::{Handle, Owner};
+use aiex_placement::ShardId;
 use aiex_storage::GroupId;
 use tokio::sync::oneshot;
 
@@ -178,6 +179,33 @@ pub(crate) fn owner_without_replica(world: &mut World) -> String {
         .expect("a member");
     assert_eq!(owner(world, outsider), Owner::There(leader));
     format!("{leader} was found in the place of {preferred}")
+}
+
+/// The leader stops right after a shard has moved off another node. The replica that is left there hears of no election.
+pub(crate) fn owner_after_move(world: &mut World) -> String {
+    world.add_node();
+    world.until(REST_MS, "a replica has moved", |world| {
+        moved_replica(world).is_some()
+    });
+    let (outsider, group) = moved_replica(world).expect("a move");
+    let shard = ShardId(group.0);
+    let owner = |world: &World, index: usize| Some(world.nodes[index].handle()?.owner(shard));
+    let leader = |world: &World| (0..4).find(|index| owner(world, *index) == Some(Owner::Here));
+    world.until(REST_MS, "it has a leader", |world| leader(world).is_some());
+    let old = leader(world).expect("a leader");
+    world.nodes[old].stop();
+    world.until(REST_MS, "another node leads", |world| {
+        world.nodes[old].is_down() && leader(world).is_some()
+    });
+    world.pass(1_000);
+    ask(world, outsider, |handle| async move {
+        handle.look_up_owner(shard).await;
+    });
+    world.pass(300);
+    let new = world.nodes[leader(world).expect("a leader")].id;
+    assert!(world.nodes[outsider].has_log(group), "erased too early");
+    assert_eq!(owner(world, outsider), new.map(Owner::There));
+    "the new leader was found beside a replica that has left".to_owned()
 }
 
 /// A node restarts right after a shard has moved off it, and still erases its replica.
