@@ -3,10 +3,11 @@
 use crate::session::harness::{World, check_has, check_results};
 use crate::session::serve_stdio::Served;
 use aiex_scripted_provider::{Script, Step};
-use aiex_tests::run_to_end;
+use aiex_tests::{run_to_end, wait_until};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
 
 pub(crate) fn shell(script: &str) -> Step {
     Step::tool("run_command", json!({"argv": ["sh", "-c", script]}))
@@ -340,5 +341,36 @@ fn hex_keys_stay_outside_when_they_lie_in_the_mix_home() -> Result<()> {
         said.contains("an archive") && !said.contains("a-private-key"),
         "{said}"
     );
+    Ok(())
+}
+
+#[test]
+fn hex_keys_stay_outside_when_they_are_saved_while_a_command_runs() -> Result<()> {
+    for existed in [true, false] {
+        let world = World::shop()?;
+        world.write("../beam/archives/note", "an archive")?;
+        if existed {
+            world.write("../beam/hex.config", "")?;
+        }
+        let home = world.project.with_file_name("beam");
+        let script = "touch lib/started; for _ in $(seq 1200); do [ -e lib/saved ] && break; sleep 0.05; done
+            cat $MIX_HOME/hex.config $MIX_HOME/archives/note lib/saved";
+        let mut command = world
+            .cli()?
+            .command(["run", "command", "--", "sh", "-c", script])?;
+        command.env("MIX_HOME", &home).env("HEX_HOME", &home);
+        let running = std::thread::spawn(move || run_to_end(&mut command));
+        wait_until("the command runs", Duration::from_secs(60), || {
+            Ok(world.project.join("lib/started").exists())
+        })?;
+        world.write("../new.config", "a-private-key")?;
+        std::fs::rename(home.with_file_name("new.config"), home.join("hex.config"))?;
+        world.write("lib/saved", "")?;
+        let said = running.join().expect("it does not panic")?.transcript();
+        ensure!(
+            said.contains("an archive") && !said.contains("a-private-key"),
+            "{said}"
+        );
+    }
     Ok(())
 }

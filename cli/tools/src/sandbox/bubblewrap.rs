@@ -1,14 +1,15 @@
 //! The bubblewrap command line: a small read-only root, the lent directories, private everything else.
 
 use std::{
+    collections::BTreeSet,
     ffi::{OsStr, OsString},
     os::fd::AsRawFd,
-    path::Path,
+    path::{Path, PathBuf},
     process::Command,
 };
 
 use super::{
-    job::{Access, Job},
+    job::{Access, Job, Mount},
     process::{PreparedCommand, memory_file},
     seccomp::{Sockets, bytes, filters},
 };
@@ -82,7 +83,10 @@ pub(super) fn command(
                 words.tmpfs(&mount.to, cover_bytes);
                 words.add([OsStr::new("--remount-ro"), mount.to.as_os_str()]);
             }
-            Access::Read => words.bind("--ro-bind", &mount.from, &mount.to),
+            Access::Read => {
+                words.bind("--ro-bind", &mount.from, &mount.to);
+                withhold(&mut words, mount, &job.withheld, cover_bytes);
+            }
             Access::Write | Access::WriteUnprotected => {
                 words.bind("--bind", &mount.from, &mount.to);
             }
@@ -105,6 +109,36 @@ pub(super) fn command(
         .env_clear()
         .current_dir("/");
     Ok(PreparedCommand { command, inherited })
+}
+
+/// Covers each directory of the mount that may hold one of the files, and lends its other entries again.
+///
+/// A mount on the file itself would end when that file is replaced outside.
+fn withhold(words: &mut Words, mount: &Mount, files: &[PathBuf], cover_bytes: Option<u64>) {
+    let Ok(lent) = mount.from.canonicalize() else {
+        return;
+    };
+    // sorted, so that a directory comes before those in it
+    let directories: BTreeSet<&Path> = files.iter().filter_map(|file| file.parent()).collect();
+    for directory in directories {
+        let Ok(below) = directory.strip_prefix(&lent) else {
+            continue;
+        };
+        let shown_at: PathBuf = mount.to.iter().chain(below).collect();
+        words.tmpfs(&shown_at, cover_bytes);
+        for entry in directory.read_dir().into_iter().flatten().flatten() {
+            let (from, to) = (entry.path(), shown_at.join(entry.file_name()));
+            if files.contains(&from) {
+                continue;
+            }
+            // a bind would follow a link, which may lead anywhere
+            match from.read_link() {
+                Ok(target) => words.bind("--symlink", &target, &to),
+                Err(_) => words.bind("--ro-bind-try", &from, &to),
+            }
+        }
+        words.add([OsStr::new("--remount-ro"), shown_at.as_os_str()]);
+    }
 }
 
 /// The read-only system and the private directories every command has.

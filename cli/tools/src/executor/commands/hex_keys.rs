@@ -23,6 +23,13 @@ pub(super) fn files(variables: &BTreeMap<String, String>) -> impl Iterator<Item 
     .map(|home| home.join(HEX_KEYS_FILE))
 }
 
+/// Where the file is or will be saved, and where it leads if it is a link.
+pub(super) fn real_paths(file: PathBuf) -> impl Iterator<Item = PathBuf> {
+    let directory = file.parent().and_then(|it| it.canonicalize().ok());
+    let saved_at = directory.map(|it| it.join(HEX_KEYS_FILE));
+    saved_at.into_iter().chain(file.canonicalize().ok())
+}
+
 /// The paths at which the mounts show one of `files`, which are real paths.
 pub(super) fn shown_by(mounts: &[Mount], files: &[PathBuf]) -> Vec<PathBuf> {
     let mut shown = Vec::new();

@@ -283,10 +283,10 @@ impl Executor {
         mounts.push(Mount::same(copy.side(), Access::Write));
         if copy.is_elsewhere() && self.sandbox().can_move_mounts() {
             // what the project names by `path: "../…"` lies beside the copy, too
-            let outside = self.without_hex_keys(self.outside_mounts())?.into_iter();
+            let outside = self.outside_mounts().into_iter();
             mounts.extend(outside.filter_map(|mount| {
                 Some(Mount {
-                    to: as_seen_from(&shown_at, root, &mount.to)?,
+                    to: as_seen_from(&shown_at, root, &mount.from)?,
                     ..mount
                 })
             }));

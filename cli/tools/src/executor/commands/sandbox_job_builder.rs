@@ -1,6 +1,7 @@
 //! Makes jobs: what a command sees of the project, the toolchain and the state, and its environment.
 
 use std::{
+    collections::BTreeSet,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -109,7 +110,11 @@ impl Executor {
             .chain(self.history(start.project));
         let mut mounts: Vec<Mount> = lent.map(|it| Mount::same(it, Access::Read)).collect();
         mounts.extend(self.outside_mounts());
-        let mut mounts = self.without_hex_keys(mounts)?;
+        let withheld = self.hex_keys();
+        if self.sandbox().tier() != Tier::Bubblewrap {
+            let shown = super::hex_keys::shown_by(&mounts, &withheld).into_iter();
+            mounts.extend(shown.map(|it| Mount::same(it, Access::Hidden)));
+        }
         mounts.extend(project);
         mounts.push(Mount::same(&build, Access::Write));
         mounts.extend(
@@ -131,6 +136,7 @@ impl Executor {
             env,
             services: self.services(),
             mounts,
+            withheld,
             time_limit: start.limit,
             ..Job::default()
         })
@@ -224,27 +230,14 @@ impl Executor {
     }
 
     /// `HEX_HOME` may lie in what may be read outside, or in the toolchain, as when it is also `MIX_HOME`.
-    pub(super) fn without_hex_keys(&self, mut mounts: Vec<Mount>) -> Result<Vec<Mount>> {
-        for to in super::hex_keys::shown_by(&mounts, &self.hex_keys()) {
-            mounts.push(if self.sandbox().can_move_mounts() {
-                Mount {
-                    from: self.empty_file()?,
-                    to,
-                    access: Access::Read,
-                }
-            } else {
-                Mount::same(to, Access::Hidden)
-            });
-        }
-        Ok(mounts)
-    }
-
     fn hex_keys(&self) -> Vec<PathBuf> {
         let of_shim = self.toolchain().into_iter().map(|it| &it.variables);
         let variables = of_shim.chain([&self.config.variables]);
         let files = variables.flat_map(super::hex_keys::files);
-        let real = files.filter_map(|file| file.canonicalize().ok());
-        Vec::from_iter(std::collections::BTreeSet::from_iter(real))
+        let project = self.workspace.project().location();
+        let real = files.flat_map(super::hex_keys::real_paths);
+        let outside: BTreeSet<PathBuf> = real.filter(|it| !it.starts_with(project)).collect();
+        Vec::from_iter(outside)
     }
 
     /// None of them holds the project or the state: a home directory is never lent whole.
