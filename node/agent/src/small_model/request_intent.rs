@@ -66,14 +66,25 @@ pub(crate) fn asks_for_change(text: &str) -> bool {
     false
 }
 
+fn is_among(words: &[&str], word: &str) -> bool {
+    words.contains(&word.to_lowercase().as_str())
+}
+
+/// The words of each sentence of a request, up to a negation.
+pub(crate) fn affirmed(text: &str) -> impl Iterator<Item = Vec<&str>> {
+    let sentences = text.split(". ").flat_map(|it| it.split([';', '\n']));
+    sentences.map(|sentence| {
+        sentence
+            .split_whitespace()
+            .take_while(|word| !is_among(&["not", "don't", "never", "keep", "but"], word))
+            .collect()
+    })
+}
+
 /// The sentences of a request from one of these verbs on, unless a negation stands before it.
 pub(crate) fn orders<'t>(text: &'t str, verbs: &[&str]) -> Vec<Vec<&'t str>> {
-    let is_among = |words: &[&str], word: &str| words.contains(&word.to_lowercase().as_str());
-    let sentences = text.split(". ").flat_map(|it| it.split([';', '\n']));
-    let orders = sentences.map(|sentence| {
-        let words = sentence
-            .split_whitespace()
-            .take_while(|word| !is_among(&["not", "don't", "never", "keep", "but"], word));
+    let orders = affirmed(text).map(|words| {
+        let words = words.into_iter();
         words.skip_while(|word| !is_among(verbs, word)).collect()
     });
     orders.collect()

@@ -2,7 +2,7 @@
 //! Also finds one that it makes private.
 
 use crate::names_in_text::mentions;
-use crate::small_model::request_intent::{orders, removals};
+use crate::small_model::request_intent::{affirmed, orders, removals};
 use aiex_analysis::{ChunkKind, FunctionKind, analyze_file};
 use std::collections::BTreeMap;
 
@@ -50,18 +50,29 @@ pub(super) fn lost_arity(there: &str, code: &str, request: &str) -> Option<Strin
 
 /// Returns a public function of `there` that is private in `code` though `request` does not ask for that, as `def total/2`.
 pub(super) fn made_private(there: &str, code: &str, request: &str) -> Option<String> {
-    let words = request.to_lowercase();
-    if ASKS_FOR_PRIVATE.iter().any(|word| mentions(&words, word)) {
-        return None;
-    }
+    let hidings = hidings(request);
     let (old, new, removals) = (functions(there), functions(code), removals(request));
     let ((name, arity), function) = old.iter().find(|((name, arity), function)| {
         let is_private_now = new
             .get(&(name.clone(), *arity))
             .is_some_and(|it| !it.kind.is_public());
-        function.kind.is_public() && is_private_now && !removes(&removals, &old, name, *arity)
+        let is_asked_for = |orders: &str| removes(orders, &old, name, *arity);
+        function.kind.is_public()
+            && is_private_now
+            && !is_asked_for(&removals)
+            && !is_asked_for(&hidings)
     })?;
     Some(format!("{} {name}/{arity}", function.kind.keyword()))
+}
+
+/// The sentences of a request that ask for something private, each up to a negation.
+fn hidings(request: &str) -> String {
+    let asks_for_private = |sentence: &String| {
+        let words = sentence.to_lowercase();
+        ASKS_FOR_PRIVATE.iter().any(|word| mentions(&words, word))
+    };
+    let sentences = affirmed(request).map(|words| words.join(" "));
+    Vec::from_iter(sentences.filter(asks_for_private)).join(" ")
 }
 
 fn functions(text: &str) -> Functions {
@@ -127,6 +138,23 @@ mod tests {
         check(&both, &[], "Remove total", None);
         check(&both, &["a, b, c"], "Fix total", Some(2));
         check(&["a"], &["a, b"], "Add a function total/2", Some(1));
+    }
+
+    #[test]
+    fn only_a_function_that_the_request_names_becomes_private() {
+        let there = module(&["a"]);
+        let code = there.replace("def total", "defp total");
+        for (request, is_refused) in [
+            ("Make total private", false),
+            ("A.total/1 should be a defp", false),
+            ("Hide the price in the list", true),
+            ("Make count/1 private", true),
+            ("Fix total/1. Add a private helper", true),
+            ("Do not make total/1 private", true),
+        ] {
+            let refused = made_private(&there, &code, request);
+            assert_eq!(refused.is_some(), is_refused, "{request}");
+        }
     }
 
     #[test]

@@ -28,7 +28,9 @@ impl Rewrite<'_> {
         let text = self.whole_text(code)?;
         let there = self.there.filter(|_| is_elixir(self.path));
         match there.and_then(|there| made_private(there, &text, self.request)) {
-            Some(function) => Err(format!("would make `{function}` private")),
+            Some(function) => Err(format!(
+                "would make `{function}` private, though the request does not name it for that"
+            )),
             None => Ok(text),
         }
     }
@@ -190,7 +192,7 @@ mod tests {
         for may_merge in [false, true] {
             assert_eq!(
                 text("Fix a/1", may_merge, &private).unwrap_err(),
-                "would make `def b/1` private"
+                "would make `def b/1` private, though the request does not name it for that"
             );
         }
     }
