@@ -88,6 +88,25 @@ fn a_new_node_of_this_release_joins_earlier_ones() -> Result<()> {
     world.run(2, &["ask", "Shop.Price"])?.expect(0).map(drop)
 }
 
+#[test]
+#[ignore = "needs the program of an earlier release, which `make upgrade` builds"]
+fn an_earlier_node_has_the_policy_of_a_budget_that_the_cli_reports() -> Result<()> {
+    let world = World::started_as(&earlier("aiex-node")?, 1)?;
+    let create = ["create", "budget", "requests", "900", "--per", "hour"];
+    world.document(0, &[&create[..], &["--policy", "strict"]].concat())?;
+    let reported = world.document(0, &create)?;
+    // a node before 0.3.0 does not say what it had
+    let policy = if earlier_minor()? < 3 {
+        "floor"
+    } else {
+        "strict"
+    };
+    ensure!(reported["policy"] == policy, "{reported}");
+    let listed = world.document(0, &["list", "budgets"])?.to_string();
+    ensure!(listed.contains(policy), "{listed}");
+    Ok(())
+}
+
 /// Raises the feature level: what was written before stays readable, and the audit log begins.
 fn finish_the_upgrade(world: &mut World, session: &str) -> Result<()> {
     let note = |world: &World, node, text| {

@@ -6,7 +6,7 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::Invocation;
 use crate::present::{amounts, unpriced_models};
-use aiex_proto::v1::{Budget, SetBudgetReply, SetBudgetRequest};
+use aiex_proto::v1::{Budget, ListBudgetsRequest, SetBudgetReply, SetBudgetRequest};
 
 const USUAL_POLICY: &str = "floor";
 
@@ -20,6 +20,9 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, 
     if budget.policy.is_empty() {
         let before = set.before.as_ref().and_then(|it| it.budget.as_ref());
         budget.policy = before.map_or(USUAL_POLICY, |it| &it.policy).to_owned();
+        if budget.policy != USUAL_POLICY {
+            restore_policy(invocation, &set.name, &budget)?;
+        }
     }
     if !set.name.is_empty() {
         budget.name.clone_from(&set.name);
@@ -43,6 +46,19 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, 
         output.warn(&line);
     }
     Ok(Exit::Done)
+}
+
+/// A node before 0.5.0 resets a policy that is omitted.
+fn restore_policy(invocation: &Invocation, stored_as: &str, wanted: &Budget) -> Result<(), Error> {
+    invocation.call(async |client| {
+        let listed = client.list_budgets(ListBudgetsRequest {}).await?.budgets;
+        let mut budgets = listed.into_iter().filter_map(|standing| standing.budget);
+        if budgets.any(|it| it.name == stored_as && it.policy != wanted.policy) {
+            let budget = Some(wanted.clone());
+            client.set_budget(SetBudgetRequest { budget }).await?;
+        }
+        Ok(())
+    })
 }
 
 /// What the limit was, and what counts towards it.
