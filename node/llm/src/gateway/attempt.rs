@@ -136,15 +136,15 @@ async fn try_targets<Q: Redactable>(
             ::metrics::counter!(metrics::RETRIES_TOTAL).increment(1);
         }
         (attempts, number) = (attempts + 1, number + 1);
-        let has_spare = attempts < inner.config.retry.attempts_max && has_spare(&candidates, index);
+        let may_retry = attempts < inner.config.retry.attempts_max;
+        let time = AttemptTime {
+            deadline_ms,
+            has_spare: may_retry && has_spare(&candidates, index, now_ms),
+        };
         let candidate = &mut candidates[index];
         let target = &candidate.target;
         let meter = meters.of(target);
         let chosen = (target, ticket, number);
-        let time = AttemptTime {
-            deadline_ms,
-            has_spare,
-        };
         let error = match attempt(inner, meter, chosen, question, time).await {
             Ok(committed) => return Ok(committed),
             Err(error) => error,
@@ -179,10 +179,16 @@ async fn try_targets<Q: Redactable>(
     }
 }
 
-/// True when a target beside the chosen one has not failed in this call.
-fn has_spare(candidates: &[Candidate], chosen: usize) -> bool {
+/// True when a target beside the chosen one has not failed in this call, and would be usable when the chosen one is given up.
+fn has_spare(candidates: &[Candidate], chosen: usize, now_ms: u64) -> bool {
+    let patience_ms = candidates[chosen].target.timeouts.first_output_ms;
+    let is_spare = |it: &Candidate| {
+        let (wait_ms, _) = it.target.wait(now_ms);
+        let backoff_ms = it.not_before_ms.saturating_sub(now_ms);
+        !it.excluded && it.failures == 0 && wait_ms.max(backoff_ms) <= patience_ms
+    };
     let mut all = candidates.iter().enumerate();
-    all.any(|(index, it)| index != chosen && !it.excluded && it.failures == 0)
+    all.any(|(index, it)| index != chosen && is_spare(it))
 }
 
 /// The first target that may be asked now, else the shortest wait worth waiting for.

@@ -59,7 +59,7 @@ pub(crate) struct Builder {
     model: &'static str,
     effort: Option<&'static str>,
     stream: bool,
-    spare: bool,
+    spare: Option<Script>,
     config: Config,
 }
 
@@ -87,7 +87,7 @@ impl World {
             model: "scripted",
             effort: None,
             stream: true,
-            spare: false,
+            spare: None,
             config,
         }
     }
@@ -119,8 +119,12 @@ impl Builder {
         self
     }
 
-    pub(crate) fn with_spare(mut self) -> Self {
-        self.spare = true;
+    pub(crate) fn with_spare(self) -> Self {
+        self.with_spare_of(Script::of_steps([Step::text("from the spare")]))
+    }
+
+    pub(crate) fn with_spare_of(mut self, script: Script) -> Self {
+        self.spare = Some(script);
         self
     }
 
@@ -146,10 +150,8 @@ impl Builder {
         });
         let mut targets = vec![format!("p/{}", self.model)];
         let mut spare = None;
-        if self.spare {
-            let started = ScriptedProvider::start(Script::of_steps([Step::text("from the spare")]))
-                .await
-                .unwrap();
+        if let Some(script) = self.spare {
+            let started = ScriptedProvider::start(script).await.unwrap();
             self.config
                 .provider
                 .push(self.dialect.provider("spare", &started));

@@ -129,6 +129,28 @@ async fn a_whole_answer_that_does_not_come_is_asked_of_the_next_target() {
 }
 
 #[tokio::test]
+async fn a_slow_whole_answer_is_not_given_up_for_a_paused_target() {
+    let always = |fault| {
+        Script::of_steps([Step {
+            always: Some(fault),
+            ..Step::text("late")
+        }])
+    };
+    let world = World::of(Dialect::OpenAi, always(Fault::rate_limit(600_000)))
+        .timeouts(|timeouts| (timeouts.first_output_ms, timeouts.first_byte_ms) = (2_000, 20_000))
+        .with_spare_of(always(Fault::DelayFirstByte { ms: 2_500 }))
+        .attempts(2)
+        .start()
+        .await;
+    // the first call pauses the first target
+    for _ in 0..2 {
+        let answer = world.gateway.pass(call(CHAT, "")).await.unwrap();
+        assert_eq!(answer.target, "spare/scripted");
+    }
+    assert_eq!(world.spare_bill(), 2, "each call is paid once");
+}
+
+#[tokio::test]
 async fn behind_it_the_answer_ends_with_an_error_of_the_clients_dialect() {
     let faults = [
         (Fault::Cut { after_bytes: 1_500 }, ErrorKind::Cut),
