@@ -243,7 +243,7 @@ impl Connections {
             let is_sandboxed = matches!(server.transport, McpTransport::Command { .. });
             if is_sandboxed && !restrictions.unreadable.is_empty() {
                 text.push_str(
-                    "\nnote: the policy hides files from this server, and with them Git's history",
+                    "\nnote: the policy hides files from this server, which can include Git's history",
                 );
             }
             (ToolStatus::Failed, text, Vec::new())

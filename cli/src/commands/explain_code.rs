@@ -49,9 +49,20 @@ fn check_not_excluded(invocation: &Invocation, root: &Path, target: &str) -> Res
     if excluded.is_empty() {
         return Ok(());
     }
-    // `exclude` is also how a tree that is too large to read becomes usable
-    let Ok(sources) = Sources::read(Path::new("."), root) else {
-        return Ok(());
+    let sources = match Sources::read(Path::new("."), root) {
+        Ok(sources) => sources,
+        Err(Error::Refused {
+            code: ErrorCode::NotFound,
+            ..
+        }) => return Ok(()),
+        // `exclude` is also how a tree that is too large to read becomes usable
+        Err(error) => {
+            let warning = format!(
+                "could not check whether {target} is in an excluded file, so the answer may be about another module of a similar name: {error}"
+            );
+            invocation.output.warn(&warning);
+            return Ok(());
+        }
     };
     let (left_out, sent): (BTreeMap<_, _>, BTreeMap<_, _>) = sources
         .files
