@@ -9,6 +9,20 @@ const TEST: &str = "defmodule Shop.OrderTest do\n  use ExUnit.Case\n  test \"sum
 const MACROS: &str = "defmodule Job do\n  @callback perform(any) :: any\n  defmacro __using__(_), do: quote(do: def(new(it), do: it))\n  def run(worker), do: worker.perform(Mailer.new(1))\nend\n\ndefmodule Mailer do\n  use Job\n  @behaviour Job\n  def perform(it), do: it\nend\n";
 
 #[test]
+fn a_change_that_is_only_staged_is_unchecked_also_since_a_revision() -> Result<()> {
+    let world = World::shop()?.with_git()?;
+    world.write("test/order_test.exs", TEST)?;
+    world.git(&["add", "test"])?;
+    world.git(&["commit", "--quiet", "--message", "Test the order"])?;
+    world.write("test/order_test.exs", "broken(")?;
+    world.git(&["add", "test"])?;
+    world.write("test/order_test.exs", TEST)?;
+    let ran = world.run(&["verify", "changes", "--since", "HEAD~"])?;
+    ran.expect(8)?;
+    check_has(&ran.transcript(), &["tests ✓", "the staged version of"])
+}
+
+#[test]
 fn the_verdict_needs_no_model_and_its_build_completes_the_graph() -> Result<()> {
     let world = World::scripted_shop(Script::of_steps([Step::text("unused")]))?;
     world.write("test/order_test.exs", TEST)?;

@@ -17,6 +17,7 @@ use aiex_executor::tool_host::ToolHost;
 use aiex_tool_calls::Verify;
 use aiex_tools::{Echo, Executor, Requested, VerdictPurpose};
 use serde::Serialize;
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -29,6 +30,9 @@ struct VerifiedChanges {
     files: Vec<String>,
     /// Their staged content differs from the working tree, and was not verified.
     partly_staged: Vec<String>,
+    /// One of them is as in the last commit in the working tree.
+    #[serde(skip)]
+    has_only_staged_change: bool,
     /// Paths and options for `mix test`; with any, the verdict may not be about the whole suite.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     test_arguments: Vec<String>,
@@ -171,6 +175,7 @@ async fn once(
         test_arguments: [&args.paths[..], &args.arguments].concat(),
         verdict: None,
         partly_staged: Vec::new(),
+        has_only_staged_change: false,
     };
     if is_absolute && requested.paths.is_empty() {
         return Err(Error::refused(
@@ -182,7 +187,7 @@ async fn once(
     if is_absolute || !report.files.is_empty() {
         report.verdict = Some(verdict(invocation, host, Requested { base, ..requested }).await?);
     }
-    report.partly_staged = staged
+    (report.partly_staged, report.has_only_staged_change) = staged
         .await
         .map_err(|_| Error::internal("reading the staged changes was interrupted"))??;
     Ok(report)
@@ -214,19 +219,30 @@ async fn verdict(
     verdict?.map_err(|error| Error::refused(ErrorCode::Internal, error.to_string(), error.hint()))
 }
 
-fn partly_staged(executor: &Executor) -> Result<Vec<String>, Error> {
-    match executor.git().partly_staged() {
-        Err(aiex_tools::Error::NoRepository) => Ok(Vec::new()),
-        found => found.map_err(|it| Error::refused(ErrorCode::Internal, it.to_string(), it.hint())),
+/// The files whose staged version is not the working tree's, and whether one of them has no other change.
+fn partly_staged(executor: &Executor) -> Result<(Vec<String>, bool), Error> {
+    let failed =
+        |it: aiex_tools::Error| Error::refused(ErrorCode::Internal, it.to_string(), it.hint());
+    let files = match executor.git().partly_staged() {
+        Err(aiex_tools::Error::NoRepository) => Vec::new(),
+        found => found.map_err(failed)?,
+    };
+    if files.is_empty() {
+        return Ok((files, false));
     }
+    let uncommitted = executor.git().base_since("HEAD").map_err(failed)?;
+    let changed: BTreeSet<&String> = uncommitted.paths().collect();
+    let has_only_staged_change = files.iter().any(|file| !changed.contains(file));
+    Ok((files, has_only_staged_change))
 }
 
 impl VerifiedChanges {
     fn exit(&self) -> Exit {
         let verdict = &self.verdict.clone().unwrap_or_default();
-        let is_only_staged = self.partly_staged.iter().any(|it| !self.files.contains(it));
         match verdict.outcome() {
-            VerdictOutcome::Passed | VerdictOutcome::NothingToCheck if is_only_staged => {
+            VerdictOutcome::Passed | VerdictOutcome::NothingToCheck
+                if self.has_only_staged_change =>
+            {
                 Exit::NotChecked
             }
             // Elixir sources that belong to no Mix project
