@@ -22,6 +22,7 @@ mod hex_keys;
 mod hook_answers;
 mod hook_inputs;
 mod hook_selection;
+mod hook_sources;
 mod hooks;
 mod ignore_rules;
 mod installed_docs;

@@ -20,6 +20,7 @@ use super::{
     hook_answers::{HookAnswer, HookReport, answer_of},
     hook_inputs::hook_inputs,
     hook_selection::{Hook, HookEvent},
+    hook_sources::HookSources,
     mix_in_scripts,
     planted_files::PlantedFileGuard,
     sandbox_job_builder::Start,
@@ -31,7 +32,6 @@ use crate::{
     lock::Lock,
     path::WorkspacePath,
     sandbox::{Access, Finished, Job, Mount, Tier},
-    walk::{WalkFilter, walk},
 };
 
 const TIME_DEFAULT: Duration = Duration::from_secs(60);
@@ -145,6 +145,11 @@ impl Executor {
         }
     }
 
+    fn note_about(&self, hook: &Hook, remark: &str) {
+        let (event, script) = (hook.event, &hook.script);
+        self.note_once(format!("the {event:?} hook `{script:.200}`: {remark}"));
+    }
+
     fn granted_hooks(&self, event: HookEvent) -> impl Iterator<Item = &Hook> {
         let hooks = self.config.policy.hooks.iter();
         hooks.filter(move |hook| {
@@ -207,10 +212,7 @@ impl Executor {
         let guard = PlantedFileGuard::start(self);
         let finished = executor.hook_run(hook, &input, may_edit);
         for remark in guard.finish(false, None).remarks() {
-            self.note_once(format!(
-                "the {:?} hook `{:.200}`: {remark}",
-                hook.event, hook.script
-            ));
+            self.note_about(hook, &remark);
         }
         let (answer, mut said) = match finished {
             Ok(finished) => answer_of(&finished)?,
@@ -255,7 +257,10 @@ impl Executor {
                 .policy
                 .command_limit(hook.timeout_ms, TIME_DEFAULT),
         })?;
-        if !may_edit && self.sandbox().can_cover_mounts() {
+        let sources = (!may_edit && self.sandbox().can_cover_mounts())
+            .then(|| HookSources::find(self.workspace.project()))
+            .transpose()?;
+        if let Some(sources) = &sources {
             // before those that hide a part of them
             let after_project = job
                 .mounts
@@ -263,7 +268,7 @@ impl Executor {
                 .position(|mount| mount.to == self.config.project_root)
                 .map_or(0, |at| at + 1);
             job.mounts
-                .splice(after_project..after_project, self.sources_read_only()?);
+                .splice(after_project..after_project, sources.read_only());
         }
         self.lend_folders(hook, &mut job)?;
         job.mounts.push(Mount::same(exchange.shown(), Access::Read));
@@ -282,24 +287,11 @@ impl Executor {
                 &mix_in_scripts::test_tasks(&parts, &self.top_mixfile()),
             )?;
         }
-        self.run_job("hook", &job)
-    }
-
-    /// A hook often keeps a log. It can, at the top, in `.claude` and in what Git ignores there.
-    fn sources_read_only(&self) -> Result<Vec<Mount>> {
-        let root = self.workspace.project();
-        let files = walk(root, &WorkspacePath::root(), WalkFilter::Sources)?.files;
-        let tops = std::collections::BTreeSet::from_iter(
-            files
-                .iter()
-                .filter_map(|path| path.as_str().split('/').next()),
-        );
-        let sources = tops
-            .into_iter()
-            .filter(|name| *name != ".claude" && !name.ends_with(".log"));
-        Ok(sources
-            .map(|name| Mount::same(root.location().join(name), Access::Read))
-            .collect())
+        let finished = self.run_job("hook", &job);
+        for remark in sources.iter().flat_map(HookSources::changed_links) {
+            self.note_about(hook, &remark);
+        }
+        finished
     }
 
     fn lend_folders(&self, hook: &Hook, job: &mut Job) -> Result<()> {
