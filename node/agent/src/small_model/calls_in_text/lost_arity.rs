@@ -1,7 +1,7 @@
 //! Tells a public function that an answer leaves out, while its name stays, from one whose arity it changes.
 //! Also finds one that it makes private.
 
-use crate::names_in_text::mentions;
+use crate::names_in_text::{mentions, plain};
 use crate::small_model::request_intent::{affirmed, orders, removals};
 use aiex_analysis::{ChunkKind, FunctionKind, analyze_file};
 use std::collections::BTreeMap;
@@ -9,7 +9,31 @@ use std::collections::BTreeMap;
 /// Words between a verb and the function that it adds.
 const FILLERS: [&str; 5] = ["a", "the", "new", "public", "function"];
 
-const ASKS_FOR_PRIVATE: [&str; 5] = ["private", "defp", "defmacrop", "defguardp", "hide"];
+/// The parts of "Change the function total/1 from def to defp", without the name.
+const OPENS_PHRASE: [&str; 6] = ["change", "convert", "declare", "make", "mark", "turn"];
+const JOINS_PHRASE: [&str; 20] = [
+    "a",
+    "and",
+    "as",
+    "be",
+    "become",
+    "def",
+    "defguard",
+    "defmacro",
+    "from",
+    "function",
+    "functions",
+    "helper",
+    "in",
+    "into",
+    "macro",
+    "must",
+    "public",
+    "should",
+    "the",
+    "to",
+];
+const PRIVATE: [&str; 4] = ["private", "defp", "defmacrop", "defguardp"];
 
 /// The functions of a text, by name and number of parameters.
 type Functions = BTreeMap<(String, u8), Function>;
@@ -50,29 +74,48 @@ pub(super) fn lost_arity(there: &str, code: &str, request: &str) -> Option<Strin
 
 /// Returns a public function of `there` that is private in `code` though `request` does not ask for that, as `def total/2`.
 pub(super) fn made_private(there: &str, code: &str, request: &str) -> Option<String> {
-    let hidings = hidings(request);
-    let (old, new, removals) = (functions(there), functions(code), removals(request));
+    let (old, new) = (functions(there), functions(code));
+    let hidings = hidings(request, &old);
     let ((name, arity), function) = old.iter().find(|((name, arity), function)| {
         let is_private_now = new
             .get(&(name.clone(), *arity))
             .is_some_and(|it| !it.kind.is_public());
-        let is_asked_for = |orders: &str| removes(orders, &old, name, *arity);
-        function.kind.is_public()
-            && is_private_now
-            && !is_asked_for(&removals)
-            && !is_asked_for(&hidings)
+        function.kind.is_public() && is_private_now && !removes(&hidings, &old, name, *arity)
     })?;
     Some(format!("{} {name}/{arity}", function.kind.keyword()))
 }
 
-/// The sentences of a request that ask for something private, each up to a negation.
-fn hidings(request: &str) -> String {
-    let asks_for_private = |sentence: &String| {
-        let words = sentence.to_lowercase();
-        ASKS_FOR_PRIVATE.iter().any(|word| mentions(&words, word))
+/// The words that name what a request wants private: "a/1 and b/1" of "Make a/1 and b/1 private".
+///
+/// Any other word in between ends such a phrase, as "use" does in "Make a/1 use a private helper".
+fn hidings(request: &str, old: &Functions) -> String {
+    let is_name = |word: &str| {
+        let word = plain(word);
+        let is_module_or_file = word.starts_with(char::is_uppercase) || word.contains('.');
+        let is_function = word.contains('/') || old.keys().any(|(name, _)| plain(name) == word);
+        is_module_or_file || is_function
     };
-    let sentences = affirmed(request).map(|words| words.join(" "));
-    Vec::from_iter(sentences.filter(asks_for_private)).join(" ")
+    let mut named = Vec::new();
+    for sentence in affirmed(request) {
+        // the first word may be a name, as in "total/1 should be private"
+        let starts_with_name = sentence.first().is_some_and(|word| word.contains('/'));
+        let mut phrase = starts_with_name.then(Vec::new);
+        for word in sentence {
+            let is_among = |words: &[&str]| words.contains(&plain(word).to_lowercase().as_str());
+            if is_among(&PRIVATE) {
+                named.extend(phrase.take().unwrap_or_default());
+            } else if is_among(&OPENS_PHRASE) {
+                phrase = Some(Vec::new());
+            } else if is_name(word) {
+                if let Some(phrase) = &mut phrase {
+                    phrase.push(word);
+                }
+            } else if !is_among(&JOINS_PHRASE) {
+                phrase = None;
+            }
+        }
+    }
+    named.join(" ")
 }
 
 fn functions(text: &str) -> Functions {
@@ -151,6 +194,18 @@ mod tests {
             ("Make count/1 private", true),
             ("Fix total/1. Add a private helper", true),
             ("Do not make total/1 private", true),
+            ("Please make count/1 and `total/1` private.", false),
+            ("Make the function total in lib/a.ex private", false),
+            ("Turn total/1 into a private function", false),
+            ("Fix count/1 and change total/1 from def to defp", false),
+            ("Fix total/1 with a private helper", true),
+            ("Add a private helper for total/1", true),
+            ("Make total/1 use a private helper", true),
+            ("Split total/1 into private functions", true),
+            ("Fix total/1 and make count/1 private", true),
+            ("Make a helper for total/1 private", true),
+            ("Replace the loop in total/1", true),
+            ("Hide the price in total/1", true),
         ] {
             let refused = made_private(&there, &code, request);
             assert_eq!(refused.is_some(), is_refused, "{request}");
