@@ -346,30 +346,35 @@ fn hex_keys_stay_outside_when_they_lie_in_the_mix_home() -> Result<()> {
 
 #[test]
 fn hex_keys_stay_outside_when_they_are_saved_while_a_command_runs() -> Result<()> {
-    for existed in [true, false] {
+    let places = [("", true), ("", false), ("new/hex", false), ("link", false)];
+    for (below, existed) in places {
         let world = World::shop()?;
         world.write("../beam/archives/note", "an archive")?;
         if existed {
             world.write("../beam/hex.config", "")?;
         }
         let home = world.project.with_file_name("beam");
+        std::os::unix::fs::symlink("new/hex", home.join("link"))?;
         let script = "touch lib/started; for _ in $(seq 1200); do [ -e lib/saved ] && break; sleep 0.05; done
-            cat $MIX_HOME/hex.config $MIX_HOME/archives/note lib/saved";
+            cd $MIX_HOME; cat hex.config new/hex/hex.config archives/note";
         let mut command = world
             .cli()?
             .command(["run", "command", "--", "sh", "-c", script])?;
-        command.env("MIX_HOME", &home).env("HEX_HOME", &home);
+        let hex_home = home.join(below);
+        command.env("MIX_HOME", &home).env("HEX_HOME", &hex_home);
         let running = std::thread::spawn(move || run_to_end(&mut command));
         wait_until("the command runs", Duration::from_secs(60), || {
             Ok(world.project.join("lib/started").exists())
         })?;
         world.write("../new.config", "a-private-key")?;
-        std::fs::rename(home.with_file_name("new.config"), home.join("hex.config"))?;
+        std::fs::create_dir_all(home.join("new/hex"))?;
+        let saved = hex_home.join("hex.config");
+        std::fs::rename(home.with_file_name("new.config"), saved)?;
         world.write("lib/saved", "")?;
         let said = running.join().expect("it does not panic")?.transcript();
         ensure!(
             said.contains("an archive") && !said.contains("a-private-key"),
-            "{said}"
+            "{below}: {said}"
         );
     }
     Ok(())

@@ -62,7 +62,7 @@ pub(crate) struct Job {
     pub(crate) is_command: bool,
     /// In order: a later mount covers an earlier one.
     pub(crate) mounts: Vec<Mount>,
-    /// Real paths of files that bubblewrap leaves out of every read-only mount; they need not exist.
+    /// Real paths that bubblewrap leaves out of every read-only mount; they need not exist.
     pub(crate) withheld: Vec<PathBuf>,
     pub(crate) time_limit: Duration,
 }

@@ -10,6 +10,9 @@ use crate::{
     sandbox::{Access, Mount},
 };
 
+/// As many symbolic links as Linux follows.
+const LINKS_MAX: usize = 40;
+
 /// The files that may hold them; they need not exist.
 pub(super) fn files(variables: &BTreeMap<String, String>) -> impl Iterator<Item = PathBuf> {
     [
@@ -23,11 +26,19 @@ pub(super) fn files(variables: &BTreeMap<String, String>) -> impl Iterator<Item 
     .map(|home| home.join(HEX_KEYS_FILE))
 }
 
-/// Where the file is or will be saved, and where it leads if it is a link.
+/// Where the file is or will be saved, and where that leads if it is a link.
 pub(super) fn real_paths(file: PathBuf) -> impl Iterator<Item = PathBuf> {
-    let directory = file.parent().and_then(|it| it.canonicalize().ok());
-    let saved_at = directory.map(|it| it.join(HEX_KEYS_FILE));
-    saved_at.into_iter().chain(file.canonicalize().ok())
+    let target = |link: &PathBuf| real_entry(&link.parent()?.join(link.read_link().ok()?));
+    std::iter::successors(real_entry(&file), target).take(LINKS_MAX)
+}
+
+/// The path in its real directory, or the first directory on the way to it that does not exist yet.
+fn real_entry(path: &Path) -> Option<PathBuf> {
+    path.ancestors().find_map(|entry| {
+        let directory = entry.parent()?.canonicalize().ok()?;
+        let name = entry.file_name()?;
+        directory.is_dir().then(|| directory.join(name))
+    })
 }
 
 /// The paths at which the mounts show one of `files`, which are real paths.
