@@ -90,20 +90,14 @@ fn a_new_node_of_this_release_joins_earlier_ones() -> Result<()> {
 
 #[test]
 #[ignore = "needs the program of an earlier release, which `make upgrade` builds"]
-fn an_earlier_node_has_the_policy_of_a_budget_that_the_cli_reports() -> Result<()> {
+fn a_budget_keeps_its_policy_on_an_earlier_node() -> Result<()> {
     let world = World::started_as(&earlier("aiex-node")?, 1)?;
     let create = ["create", "budget", "requests", "900", "--per", "hour"];
     world.document(0, &[&create[..], &["--policy", "strict"]].concat())?;
     let reported = world.document(0, &create)?;
-    // a node before 0.3.0 does not say what it had
-    let policy = if earlier_minor()? < 3 {
-        "floor"
-    } else {
-        "strict"
-    };
-    ensure!(reported["policy"] == policy, "{reported}");
+    ensure!(reported["policy"] == "strict", "{reported}");
     let listed = world.document(0, &["list", "budgets"])?.to_string();
-    ensure!(listed.contains(policy), "{listed}");
+    ensure!(listed.contains("strict"), "{listed}");
     Ok(())
 }
 

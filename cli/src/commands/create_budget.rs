@@ -12,22 +12,29 @@ const USUAL_POLICY: &str = "floor";
 
 pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, Error> {
     let mut budget = budget(args)?;
+    // a node before 0.3.0 does not say what it replaces
+    let listed_before = if budget.policy.is_empty() {
+        stored(invocation, &budget.name)?
+    } else {
+        None
+    };
     let request = SetBudgetRequest {
         budget: Some(budget.clone()),
     };
     let set = invocation.call(async |client| Ok(client.set_budget(request).await?))?;
     let output = &invocation.output;
-    if budget.policy.is_empty() {
-        let before = set.before.as_ref().and_then(|it| it.budget.as_ref());
-        budget.policy = before.map_or(USUAL_POLICY, |it| &it.policy).to_owned();
-        if budget.policy != USUAL_POLICY {
-            restore_policy(invocation, &set.name, &budget)?;
-        }
-    }
     if !set.name.is_empty() {
         budget.name.clone_from(&set.name);
     } else if args.subject.user.is_some() && args.subject.model.is_some() {
         output.warn("this budget is not enforced until the nodes are upgraded");
+    }
+    if budget.policy.is_empty() {
+        let before = set.before.as_ref().and_then(|it| it.budget.as_ref());
+        let before = before.or(listed_before.as_ref());
+        budget.policy = before.map_or(USUAL_POLICY, |it| &it.policy).to_owned();
+        if budget.policy != USUAL_POLICY {
+            restore_policy(invocation, &budget)?;
+        }
     }
     if args.subject.token.is_some() {
         output.warn("a token's budget limits only gateway calls; to limit sessions, use --user");
@@ -48,17 +55,21 @@ pub(super) fn run(invocation: &Invocation, args: &CreateBudget) -> Result<Exit, 
     Ok(Exit::Done)
 }
 
+fn stored(invocation: &Invocation, name: &str) -> Result<Option<Budget>, Error> {
+    let request = ListBudgetsRequest {};
+    let listed = invocation.call(async |client| Ok(client.list_budgets(request).await?))?;
+    let mut budgets = listed.budgets.into_iter().filter_map(|it| it.budget);
+    Ok(budgets.find(|it| it.name == name))
+}
+
 /// A node before 0.5.0 resets a policy that is omitted.
-fn restore_policy(invocation: &Invocation, stored_as: &str, wanted: &Budget) -> Result<(), Error> {
-    invocation.call(async |client| {
-        let listed = client.list_budgets(ListBudgetsRequest {}).await?.budgets;
-        let mut budgets = listed.into_iter().filter_map(|standing| standing.budget);
-        if budgets.any(|it| it.name == stored_as && it.policy != wanted.policy) {
-            let budget = Some(wanted.clone());
-            client.set_budget(SetBudgetRequest { budget }).await?;
-        }
-        Ok(())
-    })
+fn restore_policy(invocation: &Invocation, wanted: &Budget) -> Result<(), Error> {
+    if stored(invocation, &wanted.name)?.is_some_and(|it| it.policy != wanted.policy) {
+        let budget = Some(wanted.clone());
+        invocation
+            .call(async |client| Ok(client.set_budget(SetBudgetRequest { budget }).await?))?;
+    }
+    Ok(())
 }
 
 /// What the limit was, and what counts towards it.
