@@ -4,6 +4,7 @@
 
 mod calls_in_text;
 mod neighbour_files;
+mod removed_names;
 mod request_intent;
 mod single_function;
 

@@ -4,7 +4,7 @@ use crate::names_in_text::is_file;
 use aiex_session::Turn;
 
 /// Verbs that ask for a change where they stand at the beginning of a sentence, or after `please` or `and`.
-const CHANGING: [&str; 31] = [
+pub(super) const CHANGING: [&str; 31] = [
     "adapt",
     "add",
     "adjust",
@@ -37,6 +37,9 @@ const CHANGING: [&str; 31] = [
     "update",
     "write",
 ];
+pub(super) const REMOVING: [&str; 7] = [
+    "delete", "drop", "inline", "move", "remove", "rename", "replace",
+];
 /// A file after one of these is looked at, not changed.
 const POINTING: [&str; 9] = [
     "as", "from", "like", "per", "read", "see", "than", "using", "with",
@@ -66,7 +69,7 @@ pub(crate) fn asks_for_change(text: &str) -> bool {
     false
 }
 
-fn is_among(words: &[&str], word: &str) -> bool {
+pub(super) fn is_among(words: &[&str], word: &str) -> bool {
     words.contains(&word.to_lowercase().as_str())
 }
 
@@ -92,10 +95,7 @@ pub(crate) fn orders<'t>(text: &'t str, verbs: &[&str]) -> Vec<Vec<&'t str>> {
 
 /// The words in which a request asks to remove or rename something; empty when it does not.
 pub(crate) fn removals(text: &str) -> String {
-    const VERBS: [&str; 7] = [
-        "delete", "drop", "inline", "move", "remove", "rename", "replace",
-    ];
-    orders(text, &VERBS).concat().join(" ")
+    orders(text, &REMOVING).concat().join(" ")
 }
 
 /// The functions that a request wants to have: `count` of "Add a function count/1".

@@ -2,7 +2,8 @@
 //! Also finds one that it makes private.
 
 use crate::names_in_text::{mentions, plain};
-use crate::small_model::request_intent::{affirmed, orders, removals};
+use crate::small_model::removed_names::removed_names;
+use crate::small_model::request_intent::{affirmed, orders};
 use aiex_analysis::{ChunkKind, FunctionKind, analyze_file};
 use std::collections::BTreeMap;
 
@@ -49,7 +50,7 @@ struct Function {
 /// Each new arity of a name stands for one that is gone, unless the request adds it.
 pub(super) fn lost_arity(there: &str, code: &str, request: &str) -> Option<String> {
     let (old, new) = (functions(there), functions(code));
-    let removals = removals(request);
+    let removals = removed_names(request);
     let mut replacements: Vec<&str> = Vec::new();
     for (key, function) in &new {
         let (name, arity) = key;
@@ -177,6 +178,7 @@ mod tests {
         let both = ["a", "a, b"];
         check(&both, &["a"], "Fix total/1", Some(2));
         check(&both, &["a"], "Remove total/1", Some(2));
+        check(&both, &["a"], "Remove the rounding from total/2", Some(2));
         check(&both, &["a"], "Remove A.total/2", None);
         check(&both, &[], "Remove total", None);
         check(&both, &["a, b, c"], "Fix total", Some(2));

@@ -3,6 +3,7 @@
 use super::garbled_lines::without_broken_change;
 use super::lost_arity::{lost_arity, made_private};
 use crate::names_in_text::mentions;
+use crate::small_model::removed_names::removed_names;
 use crate::small_model::request_intent::removals;
 use aiex_analysis::{FunctionKind, SyntaxError, merge_definitions, syntax_errors};
 
@@ -56,19 +57,21 @@ impl Rewrite<'_> {
                 Ok(code)
             };
         };
-        let removals = removals(self.request);
+        let (removals, removed) = (removals(self.request), removed_names(self.request));
         let is_lost = |&(keyword, name): &(&str, &str)| {
             let may_go = match keyword {
                 "defmodule" if !code.contains("defmodule ") => false,
                 // the compiler tells when it is still called
                 "defp" | "defmacrop" => !removals.is_empty(),
-                _ => mentions(&removals, name),
+                // their names are sentences
+                "test" | "describe" | "property" => mentions(&removals, name),
+                _ => mentions(&removed, name),
             };
             !may_go && definitions(&code).all(|(_, kept)| kept != name)
         };
         let kept = Vec::from_iter(declarations(&code));
         let dropped =
-            declarations(there).find(|it| !kept.contains(it) && !mentions(&removals, it.1));
+            declarations(there).find(|it| !kept.contains(it) && !mentions(&removed, it.1));
         // a merge would take only its functions
         if let Some((keyword, name)) = dropped.filter(|_| !kept.is_empty() && !self.must_merge) {
             return Err(format!("would lose `{keyword} {name}`"));
@@ -174,6 +177,7 @@ mod tests {
             "Add c/1 beside b/1.",
             "Add c/1. Do not remove b/1.",
             "Remove a/1 but keep b/1",
+            "Remove the rounding from b/1",
         ] {
             assert_eq!(
                 text(request, false, &renamed).unwrap_err(),
@@ -278,7 +282,9 @@ mod tests {
         for (line, request, lost) in [
             (1, "Add a route", Some("get /cart")),
             (2, "Add a field", Some("field age")),
+            (1, "Remove the route for /cart", None),
             (2, "Remove the field age", None),
+            (2, "Remove the default of age", Some("field age")),
         ] {
             let code = there.replace(there.lines().nth(line).unwrap(), "");
             let rewrite = Rewrite {
