@@ -56,9 +56,13 @@ class Drills(TestCase):
 
     def test_audit_records_are_lost(self) -> None:
         spool = disk_of("data-aiex-1") / "node/audit-spool"
-        with alert("AiexAuditRecordsLost", f"mv {spool} {spool}.away; {list_models('aiex-1', times=1)}"):
-            self.assertIn("could not flush", manual("runbooks/audit-log", "Find the cause"))
-            run(f"mv {spool}.away {spool}")
+        self.assertFalse(fires("AiexAuditRecordsLost"))
+        run(f"mv {spool} {spool}.away")
+        # One call is not enough: its record is not lost while a file of the spool is still open.
+        wait_until("the alert fires", lambda: attempt(list_models("aiex-1", times=1)) and fires("AiexAuditRecordsLost"))
+        self.assertIn("could not flush", manual("runbooks/audit-log", "Find the cause"))
+        run(f"mv {spool}.away {spool}")
+        wait_until("it ends", lambda: not fires("AiexAuditRecordsLost"))
 
     def test_audit_records_wait_for_a_quorum(self) -> None:
         machines = f"{machine_of('aiex-0')} {machine_of('aiex-1')}"
