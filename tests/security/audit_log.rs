@@ -19,6 +19,8 @@ fn an_export_is_verified_without_the_cluster_also_by_another_reader() -> Result<
     // more than a tile in one log
     let mut curl = company.curl(0, company.cluster.token(), "/v1/models?[1-1200]");
     run_to_end(curl.arg("--no-globoff"))?.expect(0)?;
+    // a read waits for its record, and so for all that are written before it
+    company.admin.ends(0, "list sessions")?;
     company.cluster.nodes[0].kill()?;
     let elsewhere = auditor
         .clone()
@@ -59,8 +61,7 @@ fn verify(company: &Company, offline: &CommandLine, made: &Value) -> Result<()> 
     let verified = offline.json("verify audit second --keys keys --cosigners 3 --against first")?;
     let all =
         String::from_utf8_lossy(&contents(&company.project.join("second"))?.concat()).into_owned();
-    // the last may have been on its way to the disk
-    assert!((1199..=1200).contains(&all.matches(r#""action":"model.list""#).count()));
+    assert_eq!(all.matches(r#""action":"model.list""#).count(), 1200);
     for log in 0..verified["logs"].as_u64().context("logs")? {
         let mut reader = Command::new(installed("security/tlog-reader")?);
         run_to_end(
