@@ -199,7 +199,7 @@ impl Quota {
     ///
     /// # Errors
     /// [`Error::LimitReached`] names the limit and when to try again; at once, where the ledger was asked for more and has not
-    /// answered in time. [`Error::Unavailable`] says that this node has never
+    /// answered in time, unless it had too little earlier in this wait. [`Error::Unavailable`] says that this node has never
     /// heard from the ledger.
     pub async fn reserve(&self, amounts: &Amounts, patience: Duration) -> Result<Reserved, Error> {
         let admission = Arc::clone(&self.handle.local()?.quota);

@@ -95,6 +95,16 @@ impl Team {
             .ask(path, &self.headers(), body.as_bytes())
     }
 
+    /// "Try again" is right until the ledger has answered.
+    fn ask_until_decided(&self, node: usize, path: &str, body: &str) -> Result<Answer> {
+        let mut decided = None;
+        wait_until("the node knows the balance", HEARD_WITHIN, || {
+            decided = Some(self.ask(node, path, body)?).filter(|answer| answer.status < 500);
+            Ok(decided.is_some())
+        })?;
+        decided.context("no answer")
+    }
+
     fn usage(&self, node: usize) -> Result<Value> {
         let shown = self.aiex(node, &["show", "usage", "--json"])?;
         let document: Value = serde_json::from_str(shown.expect(0)?)?;
@@ -126,16 +136,15 @@ fn a_limit_that_was_reached_elsewhere_is_kept_here() -> Result<()> {
     team.aiex(0, &create)?.expect(0)?;
     for node in [1, 2, 1] {
         // What another node has at hand comes back when that has told the ledger; a busy machine takes its time.
+        let mut last = None;
         wait_until("the node has its share", HEARD_WITHIN, || {
-            Ok(team.ask(node, "/v1/chat/completions", WHOLE)?.status == 200)
-        })?;
+            let answer = team.ask(node, "/v1/chat/completions", WHOLE)?;
+            Ok(last.insert(answer).status == 200)
+        })
+        .with_context(|| format!("node {node}: {last:?}"))?;
     }
     for node in [0, 1, 2] {
-        // "Try again" is right until the ledger has answered.
-        wait_until("the node knows", HEARD_WITHIN, || {
-            Ok(team.ask(node, "/v1/chat/completions", WHOLE)?.status < 500)
-        })?;
-        let refused = team.ask(node, "/v1/chat/completions", WHOLE)?;
+        let refused = team.ask_until_decided(node, "/v1/chat/completions", WHOLE)?;
         ensure!(refused.status == 429, "node {node}: {refused:?}");
         for header in [
             "retry-after-ms: ",
@@ -155,7 +164,7 @@ fn a_limit_that_was_reached_elsewhere_is_kept_here() -> Result<()> {
         );
     }
     let asked = WHOLE.replace("over-openai", "over-anthropic");
-    let refused = team.ask(0, "/v1/messages", &asked)?;
+    let refused = team.ask_until_decided(0, "/v1/messages", &asked)?;
     ensure!(refused.status == 429, "{refused:?}");
     ensure!(refused.body.contains("rate_limit_error"), "{refused:?}");
 

@@ -7,6 +7,7 @@ mod lease_requests;
 mod ledger_session;
 mod reservation;
 mod tracked_limit;
+mod waiting_need;
 
 use std::{
     collections::HashMap,
@@ -17,7 +18,7 @@ use std::{
 pub use reservation::{Denied, Outcome, Reservation, Retry};
 
 use ledger_session::LedgerSession;
-use tracked_limit::{ReservedAmount, TrackedLimit};
+use tracked_limit::{ReservedAmount, SessionState, TrackedLimit};
 
 use crate::{MAX_KEY_BYTES, ReservationId};
 
@@ -153,7 +154,7 @@ impl LeaseHolder {
                         self.waiting.push(index);
                         self.session.is_urgent = true;
                     }
-                    self.undo(&taken);
+                    self.undo(&taken, retry, &state);
                     return Err(Denied {
                         key: key.to_vec(),
                         retry,
@@ -164,10 +165,10 @@ impl LeaseHolder {
         Ok(taken)
     }
 
-    fn undo(&mut self, taken: &[ReservedAmount]) {
+    fn undo(&mut self, taken: &[ReservedAmount], retry: Retry, state: &SessionState) {
         for part in taken {
             if let Some(limit) = self.limit_mut(part.index) {
-                limit.undo(part);
+                limit.undo(part, retry, state);
             }
         }
     }

@@ -9,6 +9,7 @@ mod node;
 mod oracle;
 mod seeded_random;
 mod simulated_cluster;
+mod slow_ledger;
 
 use faults::{Fault, Trouble};
 use load::Load;

@@ -136,6 +136,8 @@ impl Admission {
         if limited.is_empty() {
             return Ok(());
         }
+        // The limit that last had too little, and the wait for it.
+        let mut exhausted: Option<(Vec<u8>, Duration)> = None;
         loop {
             let mut answers = self.answers.subscribe();
             let denied = match self.try_reserve(&limited, reservation) {
@@ -148,10 +150,15 @@ impl Admission {
                 Retry::Ask => {
                     self.refresh_requested.notify_one();
                     let answered = tokio::time::timeout_at(deadline, answers.changed()).await;
-                    (answered.is_ok(), Some(Duration::ZERO))
+                    // A late response to asking again does not make the earlier one unknown.
+                    let asked = denied.as_ref().map(|denied| &denied.key);
+                    let known = exhausted.as_ref().filter(|(key, _)| Some(key) == asked);
+                    let pause = known.map_or(Duration::ZERO, |(_, pause)| *pause);
+                    (answered.is_ok(), Some(pause))
                 }
                 Retry::After(us) => {
                     let pause = Duration::from_micros(us).max(SHORTEST_PAUSE);
+                    exhausted = denied.as_ref().map(|denied| (denied.key.clone(), pause));
                     let is_soon = Instant::now() + pause < deadline;
                     if is_soon {
                         tokio::time::sleep(pause).await;
@@ -225,4 +232,59 @@ pub(super) fn now_us() -> u64 {
     #[cfg(not(target_os = "linux"))]
     let now = clock_gettime(ClockId::Monotonic);
     now.tv_sec.unsigned_abs() * 1_000_000 + now.tv_nsec.unsigned_abs() / 1_000
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use aiex_quota::{IsolationPolicy, Ledger, LedgerCommand, LedgerReply, Limit, LimitKind};
+
+    use super::*;
+
+    const KEY: &[u8] = b"requests";
+
+    #[tokio::test]
+    async fn a_budget_that_was_empty_is_used_up_also_if_the_next_response_is_late() {
+        let mut ledger = Ledger::over(BTreeMap::new());
+        ledger.apply(&LedgerCommand::Join { node: 1 });
+        ledger.apply(&LedgerCommand::Set {
+            key: KEY.to_vec(),
+            limit: Limit {
+                kind: LimitKind::Budget { cap: 1 },
+                policy: IsolationPolicy::Strict,
+                version: 1,
+            },
+        });
+        let admission = Admission::default();
+        admission.begin(1, 1);
+        admission.update_limits(Limits {
+            limits_version: 1,
+            keys: BTreeSet::from([KEY.to_vec()]),
+        });
+        let amounts = [(KEY.to_vec(), 1)];
+        let (mut first, mut second) = (None, None);
+        let calls = async {
+            let patience = Duration::from_secs(3);
+            admission.reserve(&amounts, patience, &mut first).await?;
+            admission.reserve(&amounts, patience, &mut second).await
+        };
+        let two_responses = async {
+            for _ in 0..2 {
+                admission.refresh_requested().await;
+                let request = admission.next_request().unwrap();
+                let reply = ledger.apply(&LedgerCommand::Lease(request));
+                let LedgerReply::Leases(response) = reply else {
+                    panic!("{reply:?}");
+                };
+                admission.take(&response);
+            }
+        };
+        let (refused, ()) = tokio::join!(calls, two_responses);
+        let Err(Error::LimitReached { retry_after, .. }) = refused else {
+            panic!("{refused:?}");
+        };
+        // zero stands for a ledger that has not answered
+        assert!(retry_after > Some(Duration::ZERO), "{retry_after:?}");
+    }
 }

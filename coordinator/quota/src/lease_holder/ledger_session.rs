@@ -12,7 +12,7 @@ use crate::{
 /// After this long without a response another request is sent.
 const RETRY_US: u64 = REFRESH_US / 2;
 /// Most requests whose responses are still accepted.
-const MAX_SENT: usize = 16;
+pub(super) const MAX_SENT: usize = 16;
 
 #[derive(Debug, Default)]
 pub(super) struct LedgerSession {
@@ -22,6 +22,8 @@ pub(super) struct LedgerSession {
     pub(super) last_response: u64,
     /// Requests without a response, and when they were sent.
     sent: VecDeque<(u64, u64)>,
+    /// Whether a response has arrived since the last request was sent, be it to an earlier one.
+    pub(super) is_responding: bool,
     lease_until: u64,
     tenure_until: u64,
     /// When the last full report was due.
@@ -44,6 +46,8 @@ impl LedgerSession {
             lease_session: Some(self.lease_session).filter(|_| now < self.lease_until),
             escrow_session: Some(self.escrow_session).filter(|_| now < self.tenure_until),
             is_silent: now >= self.lease_until && self.sent.len() > 1,
+            next_request: self.seq + 1,
+            last_response: self.last_response,
         }
     }
 
@@ -68,6 +72,7 @@ impl LedgerSession {
             self.refreshed = now;
         }
         self.is_urgent = false;
+        self.is_responding = false;
         self.seq += 1;
         if self.sent.len() >= MAX_SENT {
             self.sent.pop_front();
@@ -88,6 +93,7 @@ impl LedgerSession {
         }
         self.sent.drain(..=index);
         self.last_response = response.seq;
+        self.is_responding = true;
         self.ledger_us = self.ledger_us.max(response.ledger_us);
         self.limits_version = response.limits_version;
         (self.lease_session, self.escrow_session) =

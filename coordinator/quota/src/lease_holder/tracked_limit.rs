@@ -1,6 +1,6 @@
 //! One limit as a node tracks it: its lease, its floor and what is reserved.
 
-use super::{ledger_session::LedgerSession, reservation::Retry};
+use super::{ledger_session::LedgerSession, reservation::Retry, waiting_need::WaitingNeed};
 use crate::{
     Floor, Grant, GrantKind, LeaseAccount, LeaseResponse, LimitReport, Rate,
     mutant::{self, Mutant},
@@ -27,6 +27,9 @@ pub(super) struct SessionState {
     pub(super) escrow_session: Option<u64>,
     /// Whether the ledger has left more than one request without a response.
     pub(super) is_silent: bool,
+    /// The numbers of the next request, and of the newest one whose response was applied.
+    pub(super) next_request: u64,
+    pub(super) last_response: u64,
 }
 
 /// What a reservation took of one limit.
@@ -63,17 +66,16 @@ pub(super) struct TrackedLimit {
     borrows_floor: bool,
     /// When the ledger had too little, how much was left, and how fast it refills.
     empty: Option<(u64, u64, Rate)>,
-    /// The sum of the waiting reservations, and the smallest of them.
-    need: u64,
-    smallest_need: u64,
+    need: WaitingNeed,
     /// Asked for since the last refresh, and the usual amount between two.
     asked: u64,
     demand: u64,
     largest_reservation: u64,
     used_at: u64,
     reported_at: u64,
-    /// The last request that reported on it.
+    /// The last request that reported on it, and the last of those whose response was applied.
     reported_in: u64,
+    granted_in: u64,
     limits_version: u64,
     is_dropped: bool,
 }
@@ -96,14 +98,14 @@ impl TrackedLimit {
             is_scarce: false,
             borrows_floor: false,
             empty: None,
-            need: 0,
-            smallest_need: 0,
+            need: WaitingNeed::default(),
             asked: 0,
             demand: 0,
             largest_reservation: 0,
             used_at: now,
             reported_at: 0,
             reported_in: 0,
+            granted_in: 0,
             limits_version: 0,
             is_dropped: false,
         }
@@ -132,6 +134,7 @@ impl TrackedLimit {
         amount: u64,
         state: &SessionState,
     ) -> Option<ReservedAmount> {
+        self.need.stop_awaiting(state);
         let class = self.class?;
         let mut floor = 0;
         match class {
@@ -156,6 +159,7 @@ impl TrackedLimit {
             }
         }
         self.reservations += 1;
+        self.need.record_served(amount, state);
         self.record_demand(amount, state);
         Some(ReservedAmount {
             index,
@@ -178,12 +182,7 @@ impl TrackedLimit {
         }
         self.used_at = state.now;
         self.is_dropped = false;
-        self.smallest_need = if self.need == 0 {
-            amount
-        } else {
-            self.smallest_need.min(amount)
-        };
-        self.need = self.need.saturating_add(amount);
+        self.need.add(amount, state);
         // Only a rate comes back by itself. A time for anything else would be told as "used up".
         let has_floor = matches!(self.class, Some(GrantKind::Rate | GrantKind::OpenRate));
         if state.is_silent && has_floor {
@@ -208,11 +207,14 @@ impl TrackedLimit {
     }
 
     pub(super) fn is_waiting(&self) -> bool {
-        self.need > 0
+        self.need.is_unreported()
     }
 
     /// Undoes a part of a reservation that was denied for another limit.
-    pub(super) fn undo(&mut self, reserved: &ReservedAmount) {
+    pub(super) fn undo(&mut self, reserved: &ReservedAmount, retry: Retry, state: &SessionState) {
+        if retry == Retry::Ask {
+            self.need.await_response(state);
+        }
         self.reservations -= 1;
         match reserved.class {
             GrantKind::Free => {}
@@ -320,42 +322,43 @@ impl TrackedLimit {
             self.largest_reservation -= self.largest_reservation / 16;
         }
         self.is_dropped |= now >= self.used_at + IDLE_US && self.reservations == 0;
-        let credited = self.account.credited;
+        let account_before = self.account;
         if self.is_dropped {
             (self.floor, self.floor_level) = Default::default();
             self.give_back(0);
-        } else if self.need == 0 && session.is_caught_up() {
+        } else if session.is_responding && !self.need.is_pending() {
+            // A node that is cut off keeps what it has.
             let stored = if self.is_scarce { 0 } else { 2 * self.demand };
             self.give_back(stored);
             self.lend(self.demand);
         }
         let is_news = self.class.is_none()
-            || self.need > 0
+            || self.is_waiting()
             || self.is_dropped
             || self.account.balance() != 0
-            || self.account.credited != credited
+            || self.account != account_before
             || self.account.spent != self.reported
             || self.demand > 0
             || self.limits_version != session.limits_version
-            || self.reported_in > session.last_response
+            || self.reported_in > self.granted_in
             || self.floor != Floor::default() && now >= self.reported_at + PROBE_US;
         if !is_news {
             return None;
         }
         self.reported = self.account.spent;
-        (self.reported_at, self.reported_in) = (now, session.seq + 1);
+        (self.reported_at, self.reported_in) = (now, state.next_request);
         let available = self.available(&state);
         let usual = match self.class {
             Some(GrantKind::Budget) => 4 * self.demand,
             _ => self.demand + self.demand / 3,
         };
-        let need = std::mem::take(&mut self.need);
+        let lack = self.need.report(available, &state);
         Some(LimitReport {
             key: self.key.to_vec(),
             account: self.account,
             floor: self.floor,
-            need: need.saturating_sub(available),
-            smallest_need: self.smallest_need.saturating_sub(available),
+            need: lack.sum,
+            smallest_need: lack.smallest,
             prefetch: usual.saturating_sub(available),
             largest_reservation: self.largest_reservation,
             is_dropped: self.is_dropped,
@@ -395,9 +398,13 @@ impl TrackedLimit {
         self.most = grant.most;
         self.is_scarce = grant.is_scarce;
         self.borrows_floor = grant.borrows_floor;
-        self.empty = grant
-            .is_exhausted
-            .then_some((now, grant.left, grant.refill_rate));
+        if grant.is_exhausted {
+            self.empty = Some((now, grant.left, grant.refill_rate));
+        } else {
+            // A request that asked for nothing is never refused.
+            self.empty.take_if(|(_, left, _)| grant.left > *left);
+        }
+        self.granted_in = response.seq;
         self.limits_version = response.limits_version;
         self.session_id = match grant.class {
             GrantKind::Free | GrantKind::Rate | GrantKind::OpenRate => response.lease_session,
