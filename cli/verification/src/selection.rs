@@ -118,6 +118,7 @@ pub fn select(
 pub fn why_all<'p>(
     outdated: &BTreeMap<&str, Outdated<'_>>,
     layout: &Layout,
+    now: &Inputs,
     mut changed: impl Iterator<Item = &'p String>,
 ) -> String {
     if !layout.can_record {
@@ -136,8 +137,23 @@ pub fn why_all<'p>(
         None if outdated.values().all(|why| why.duration_ms.is_none()) => {
             "none has a record in the test map yet".to_owned()
         }
+        None if let Some(module) = opaque_in_all(outdated, now) => format!(
+            "{module} has changed, and the test map cannot record its functions: it has @on_load, is inlined as a whole or has no debug info"
+        ),
         None => "none has passed with the present code in a fresh VM".to_owned(),
     }
+}
+
+/// A changed module that counts as a whole for every one of the files.
+fn opaque_in_all<'m>(outdated: &BTreeMap<&str, Outdated<'m>>, now: &Inputs) -> Option<&'m Input> {
+    let is_opaque = |input: &&Input| match input {
+        Input::Module(name) => now.modules.get(name).is_some_and(|module| module.is_opaque),
+        _ => false,
+    };
+    let of_first = outdated.values().next()?.changed.iter().copied();
+    of_first
+        .filter(is_opaque)
+        .find(|module| outdated.values().all(|why| why.changed.contains(module)))
 }
 
 /// The changed functions and templates of a compiled project, each with whether it is among the `used` inputs.

@@ -221,6 +221,23 @@ fn check_selection(project: &Project) {
 }
 
 #[test]
+fn the_verdict_says_why_a_module_with_on_load_runs_all_files() {
+    let project = shop(None, &TESTS[..2]);
+    project.put(
+        "lib/native.ex",
+        "defmodule Native do\n  @on_load :load\n  def load, do: :ok\n  def run, do: :run1\nend\n",
+    );
+    change(&project, "lib/shop.ex", "unused1", "unused2");
+    let (verdict, ran) = change(&project, "lib/native.ex", "run1", "run2");
+    assert_eq!(ran, "other rate");
+    let detail = &verdict.steps.last().unwrap().detail;
+    assert!(
+        detail.contains("Native has changed") && detail.contains("@on_load"),
+        "{detail}"
+    );
+}
+
+#[test]
 fn an_incomplete_run_is_not_checked_and_goes_on_next_time() {
     let project = shop(
         Some(10_000),

@@ -318,8 +318,8 @@ impl Verifier<'_> {
         let is_whole = outdated.len() == suite.layout.tests.len()
             && outdated.len() > 1
             && !self.purpose().is_absolute();
-        let why_all =
-            is_whole.then(|| why_all(&outdated, &suite.layout, self.requested.base.paths()));
+        let changed = self.requested.base.paths();
+        let why_all = is_whole.then(|| why_all(&outdated, &suite.layout, &suite.now, changed));
         let mut old_failures = suite.map.old_failures(&suite.now);
         let mut due = BTreeSet::new();
         for file in &suite.layout.tests {
