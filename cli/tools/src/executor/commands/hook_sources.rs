@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
+use super::hook_inputs::shell_line;
 use crate::{
     confined_directory::Root,
     error::Result,
@@ -45,8 +46,16 @@ impl HookSources {
         let links = self.links.iter();
         let changed = links.filter(|(link, target)| link.read_link().ok().as_ref() != Some(target));
         changed.map(|(link, target)| {
+            let paths = [target, link].map(|path| path.to_string_lossy());
+            // `ln` would put the link into a directory that took its place
+            let (first, options) = if link.is_dir() && !link.is_symlink() {
+                ("move that directory away first; ", "-s")
+            } else {
+                ("", "-sfn")
+            };
+            let command = shell_line(&["ln", options, "--", &paths[0], &paths[1]]);
             format!(
-                "the symbolic link {} to {} was removed or replaced while it ran",
+                "the symbolic link {} to {} was removed or replaced while it ran; {first}to restore it: {command}",
                 link.file_name().unwrap_or_default().display(),
                 target.display()
             )

@@ -296,6 +296,13 @@ fn a_hook_cannot_replace_a_link_unnoticed() {
     let report = project.executor.stop_hook(&hook, &rules, "session", false);
     let said = report.expect("a warning").said;
     assert!(said.contains("link AGENTS.md to README.md was"), "{said}");
+    let (_, command) = said.split_once("to restore it: ").expect(&said);
+    let restored = std::process::Command::new("sh")
+        .args(["-c", command.lines().next().unwrap()])
+        .status();
+    assert!(restored.unwrap().success(), "{said}");
+    let target = project.path("AGENTS.md").read_link().unwrap();
+    assert_eq!(target.to_str(), Some("README.md"));
     assert!(project.path("links/inner").is_symlink());
 }
 
