@@ -101,7 +101,7 @@ pub(crate) fn adopt(
                 .iter()
                 .map(|(what, hint)| format!("not used: {what}; {hint}")),
         )
-        .map(|it| one_line(it.trim_end_matches("; "))),
+        .map(|it| one_line(&it)),
     );
     let shown: Vec<String> = state.read(SHOWN_FILE).unwrap_or_default();
     if shown != lines {

@@ -36,6 +36,7 @@ const READ_ELSEWHERE: [&str; 7] = [
     "AGENTS.md",
 ];
 const IMPORT: &str = "move its text to AGENTS.md";
+const NOT_READ: &str = "Aiex does not read it; for its MCP servers, see: aiex create server --help";
 const UNUSED: [(&str, &str); 8] = [
     (".claude/agents", "make each a skill in .claude/skills"),
     (".cursorrules", IMPORT),
@@ -46,8 +47,8 @@ const UNUSED: [(&str, &str); 8] = [
         "list its paths under exclude in .aiex.toml",
     ),
     (".cursor/mcp.json", "see: aiex create server --help"),
-    ("opencode.json", ""),
-    (".codex/config.toml", ""),
+    ("opencode.json", NOT_READ),
+    (".codex/config.toml", NOT_READ),
 ];
 
 #[derive(Debug, Clone, Default)]
@@ -64,7 +65,7 @@ pub struct AgentSetup {
     /// The `oauth` of those servers.
     pub oauth_clients: BTreeMap<String, aiex_mcp::RegisteredClient>,
     pub used: Vec<String>,
-    /// Each with a hint, if there is one.
+    /// Each with a reason or a hint.
     pub unused: Vec<(String, String)>,
     /// Restrictions that the person relies on and that do not hold. They are told with every turn.
     pub warnings: Vec<String>,
@@ -262,7 +263,7 @@ impl AgentSetup {
         self.unused.extend((!others.is_empty()).then(|| {
             (
                 format!("{source}: {:.300}", others.join(", ")),
-                String::new(),
+                "Aiex reads only hooks, permissions.deny and permissions.ask there".to_owned(),
             )
         }));
     }
@@ -319,7 +320,7 @@ impl AgentSetup {
         self.unused.extend(servers.next().map(|_| {
             (
                 format!("{source}: servers beyond the first {ASKED_MAX}"),
-                String::new(),
+                "to add one, see: aiex create server --help".to_owned(),
             )
         }));
     }

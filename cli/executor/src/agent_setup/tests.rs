@@ -43,6 +43,29 @@ fn every_unused_setting_is_named() {
 }
 
 #[test]
+fn whatever_is_unused_has_a_reason_or_a_hint() {
+    let top = tempfile::tempdir().unwrap();
+    let servers: serde_json::Map<_, _> = (0..=ASKED_MAX)
+        .map(|number| (format!("s{number}"), serde_json::json!({"command": "a"})))
+        .collect();
+    let read = [
+        (SETTINGS[0], r#"{"model": "m"}"#.to_owned()),
+        (SERVERS, Value::from(servers).to_string()),
+    ];
+    let unread = UNUSED.map(|(name, _)| (name, String::new()));
+    for (name, text) in read.into_iter().chain(unread) {
+        let path = top.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+    }
+    let unused = AgentSetup::of_tree(top.path()).unused;
+    assert_eq!(unused.len(), UNUSED.len() + 2, "{unused:?}");
+    for (what, hint) in unused {
+        assert!(!hint.is_empty(), "{what}");
+    }
+}
+
+#[test]
 fn denied_paths_are_those_of_the_project_below_the_settings() {
     let top = tempfile::tempdir().unwrap();
     for folder in [".git", ".claude", "shop"] {
