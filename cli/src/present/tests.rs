@@ -253,3 +253,10 @@ fn figures_are_said_as_people_say_them() {
     assert_eq!(time(0, &TimeZone::UTC), "");
     assert_eq!(time(1_795_202_408_743, &TimeZone::UTC), "2026-11-20 19:20");
 }
+
+#[test]
+fn a_session_is_archived_once_until_it_is_unarchived() {
+    let types = ["archived", "archived", "unarchived", "archived"];
+    let events = types.map(|name| event(1, json!({"type": format!("session_{name}")})));
+    assert_eq!(transcript(&events, PLAIN), "archived\nunarchived\narchived");
+}

@@ -29,6 +29,7 @@ pub(crate) fn transcript(events: &[SessionEvent], theme: Theme) -> String {
 pub(crate) struct Transcriber {
     /// By call: the tool, and the call's headline.
     names: HashMap<String, (String, String)>,
+    is_archived: bool,
     theme: Theme,
 }
 
@@ -36,6 +37,7 @@ impl Transcriber {
     pub(crate) fn new(theme: Theme) -> Self {
         Self {
             names: HashMap::new(),
+            is_archived: false,
             theme,
         }
     }
@@ -53,6 +55,12 @@ impl Transcriber {
                 None
             }
             Event::NoteAdded { text, .. } => Some(note(&recorded.actor, &text, self.theme)),
+            // an import records it again, so that erasure by age counts from then
+            Event::SessionArchived if self.is_archived => None,
+            event @ (Event::SessionArchived | Event::SessionUnarchived) => {
+                self.is_archived = matches!(event, Event::SessionArchived);
+                part(&event, &self.names, self.theme)
+            }
             event => part(&event, &self.names, self.theme),
         }
     }
