@@ -93,6 +93,36 @@ impl Literal {
         }
     }
 
+    /// Gives the same value with each charlist written as a list of integers, for comparing.
+    pub fn without_charlists(&self) -> Self {
+        let all = |items: &[Self]| items.iter().map(Self::without_charlists).collect();
+        match self {
+            Self::Charlist(text) => {
+                let code_points = text.chars().map(|letter| u32::from(letter).into());
+                Self::List(code_points.map(Self::integer).collect())
+            }
+            Self::List(items) => Self::List(all(items)),
+            Self::Tuple(items) => Self::Tuple(all(items)),
+            Self::Map(pairs) => Self::Map(
+                pairs
+                    .iter()
+                    .map(|(key, value)| (key.without_charlists(), value.without_charlists()))
+                    .collect(),
+            ),
+            Self::Struct(name, fields) => Self::Struct(
+                name.clone(),
+                fields
+                    .iter()
+                    .map(|(field, value)| (field.clone(), value.without_charlists()))
+                    .collect(),
+            ),
+            Self::Call(name, function, arguments) => {
+                Self::Call(name.clone(), function.clone(), all(arguments))
+            }
+            other => other.clone(),
+        }
+    }
+
     /// True when the list can be written as `[a: 1]`.
     fn is_keyword(items: &[Self]) -> bool {
         !items.is_empty()

@@ -227,6 +227,28 @@ fn recorded_values_of_any_shape_are_formatted() {
 }
 
 #[test]
+fn a_list_of_integers_is_a_charlist_only_where_the_call_has_one() {
+    let project = Project::new("shop");
+    let source = r#"defmodule Shop.Codes do
+  @spec sizes() :: [integer()]
+  def sizes, do: [49, 50]
+
+  @spec name_charlist() :: charlist()
+  def name_charlist, do: ~c"ab"
+end
+"#;
+    project.write("lib/shop/codes.ex", source);
+    let (graph, sources) = project.graph(&["lib/shop/codes.ex"]);
+    let proposal = test_gen::propose(&graph, &sources, "Shop.Codes").expect("a proposal");
+    let output = project.script(&test_gen::probe_script(&proposal));
+    let observed = test_gen::with_observations(proposal, &test_gen::read_observations(&output));
+    let all: Vec<String> = observed.tests.iter().map(|test| test.id.clone()).collect();
+    let written = test_gen::render(&observed, &all);
+    assert!(written.contains("sizes() == [49, 50]"), "{written}");
+    assert!(written.contains(r#"charlist() == ~c"ab""#), "{written}");
+}
+
+#[test]
 fn a_renamed_function_still_compiles_and_passes() {
     let project = Project::new("shop");
     let test = "defmodule Shop.BasketTest do\n  use ExUnit.Case, async: true\n  doctest Shop.Basket, only: [count: 1], import: true\n\n  describe \"count/1\" do\n    test \"counts\" do\n      import Shop.Basket, only: [count: 1]\n      assert count(%Shop.Basket{items: [{\"a\", 2}]}) == 2\n      assert Enum.map([%Shop.Basket{}], &Shop.Basket.count/1) == [0]\n      assert Shop.Use.count(%Shop.Basket{}) == 0\n      assert apply(Shop.Basket, :count, [%Shop.Basket{}]) == 0\n    end\n  end\nend\n";

@@ -178,12 +178,18 @@ defmodule Aiex.Probe do
 
   defp evaluate(source) do
     with {:value, value} <- quietly(fn -> read(source) end) do
-      text = inspect(value, limit: :infinity, printable_limit: :infinity)
+      text = written(value, source)
       text = if byte_size(text) > @text_limit_bytes, do: "", else: text
       readable = text != "" and readable?(text, value)
       is_brief = readable and byte_size(text) <= @brief_bytes
       {:value, text, readable, if(is_brief, do: "", else: shape(value))}
     end
+  end
+
+  # `[49]` is a list of integers, unless the call that gave it speaks of charlists.
+  def written(value, call \\ "") do
+    charlists = if String.contains?(call, ["~c", "charlist"]), do: :infer, else: :as_lists
+    inspect(value, limit: :infinity, printable_limit: :infinity, charlists: charlists)
   end
 
   # Nobody hears what the work prints. An exception is deliberate when the module itself raises it.

@@ -309,8 +309,8 @@ fn fit(call: &CandidateCall, seen: &Seen<'_>) -> Option<Fit> {
         Expect::Anything => Some(Fit::Plain),
         Expect::True => (observation.text == "true").then_some(Fit::Plain),
         Expect::Value { text } => {
-            let expected = Literal::parse(text)?;
-            let got = Literal::parse(&observation.text)?;
+            let expected = Literal::parse(text)?.without_charlists();
+            let got = Literal::parse(&observation.text)?.without_charlists();
             if got == expected {
                 return Some(Fit::Plain);
             }

@@ -2,7 +2,7 @@
 # somewhere new are changed further. What is found is made as simple as it can be, and tried once more as it will be written.
 # In the end the fewest calls are told that run all that was reached, and then some that take other ways through it.
 #
-# An argument is a value and how it is written: `nil` for what `inspect` writes, a text, or a call as a list.
+# An argument is a value and how it is written: `nil` for what `Probe.written/1` writes, a text, or a call as a list.
 defmodule Aiex.Search do
   @moduledoc false
   @compile {:no_warn_undefined, :cover}
@@ -319,12 +319,12 @@ defmodule Aiex.Search do
   # Those that can be read.
   defp arguments(sources) do
     for source <- sources, {:value, value} <- [Probe.alone(fn -> Probe.quietly(fn -> Probe.read(source) end) end, 1_000)] do
-      {value, if(is_function(value), do: source)}
+      {value, if(is_function(value) or String.starts_with?(source, "~c"), do: source)}
     end
   end
 
   defp result(value, name, arguments) do
-    text = inspect(value, limit: :infinity, printable_limit: :infinity)
+    text = Probe.written(value)
 
     cond do
       byte_size(text) <= @text_limit_bytes and Probe.readable?(text, value) -> {value, nil}
@@ -334,7 +334,7 @@ defmodule Aiex.Search do
     end
   end
 
-  defp written({value, nil}), do: inspect(value, limit: :infinity, printable_limit: :infinity)
+  defp written({value, nil}), do: Probe.written(value)
   defp written({_, written}), do: written
 
   defp source([name | arguments]), do: "#{inspect(@module)}.#{name}(#{Enum.map_join(arguments, ", ", &source/1)})"

@@ -294,7 +294,9 @@ pub fn compare(
         Comparison {
             today: match &value {
                 None => Today::Lost,
-                Some(value) if *value == recorded.value => Today::Same,
+                Some(value) if value.without_charlists() == recorded.value.without_charlists() => {
+                    Today::Same
+                }
                 Some(_) if is_changed => Today::Changed,
                 Some(_) => Today::Disturbed,
             },

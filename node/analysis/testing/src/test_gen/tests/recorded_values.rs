@@ -76,6 +76,16 @@ fn an_earlier_mark_that_includes_the_doc_still_holds() {
 }
 
 #[test]
+fn a_recorded_charlist_is_the_same_as_its_integers() {
+    let [(path, code), (test_path, test)] = tax("div(n, 2)", "");
+    let test = test.replace("== 5", r#"== {:ok, %{sizes: ~c"12"}}"#);
+    let recorded = project(&[(path, &code), (test_path, &test)]);
+    let today = |text| compared(&recorded, &gives(text))[0].today;
+    assert_eq!(today("{:ok, %{sizes: [49, 50]}}"), Today::Same);
+    assert_ne!(today("{:ok, %{sizes: [49, 51]}}"), Today::Same);
+}
+
+#[test]
 fn a_recorded_value_follows_its_function_and_nothing_else() {
     let built = |half: &str, mark: &str| {
         let files = tax(half, mark);
