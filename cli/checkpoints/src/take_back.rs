@@ -65,9 +65,10 @@ struct Situation {
 type PathHistory<'s> = Vec<(usize, &'s PathChange, Author)>;
 
 impl Checkpoints<'_> {
-    /// The turn that an undo means when none is named: the last that changed files and was not taken back.
+    /// The turn that an undo means when none is named: the last that changed files and was not taken back. With
+    /// [`TakeBackScope::AlsoUnknown`] also one that was, if its changes of unknown author are still there.
     pub fn turn_to_undo(
-        &self,
+        &mut self,
         work: &SessionWork,
         scope: TakeBackScope,
     ) -> Result<Option<TurnNumber>, Error> {
@@ -80,13 +81,38 @@ impl Checkpoints<'_> {
                         || it.authors.as_ref().is_some_and(crate::Authors::has_work)
                 })
         };
-        let mut newest_first = work.turns.iter().rev().filter(|(_, turn)| turn.is_open());
-        let found = newest_first.find(|(_, turn)| {
-            turn.calls
-                .iter()
-                .any(|call| has_work(call) && !is_taken_back(call, &all))
-        });
-        Ok(found.map(|(number, _)| *number))
+        let newest_first = work.turns.iter().rev();
+        for (number, turn) in newest_first.filter(|(_, turn)| turn.undoes.is_none()) {
+            let is_due = |call: &Call| has_work(call) && !is_taken_back(call, &all);
+            if turn.is_open() && turn.calls.iter().any(is_due)
+                || scope == TakeBackScope::AlsoUnknown
+                    && self.has_unknown_left(work, *number, &turn.calls, &all)?
+            {
+                return Ok(Some(*number));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether an undo of a turn with these `calls` would still revert a change of unknown author.
+    fn has_unknown_left(
+        &mut self,
+        work: &SessionWork,
+        turn: TurnNumber,
+        calls: &[Call],
+        all: &[Checkpoint],
+    ) -> Result<bool, Error> {
+        let is_of_turn =
+            |checkpoint: &&Checkpoint| calls.iter().any(|call| call.id == checkpoint.call_id);
+        for checkpoint in all.iter().filter(is_of_turn) {
+            // a plan reads the whole tree, so it is made only where it can say yes
+            if self.may_have_unknown(checkpoint)? {
+                let plan = self.plan_undo(work, turn, TakeBackScope::AlsoUnknown)?;
+                let mut changes = plan.changes.iter();
+                return Ok(changes.any(|planned| planned.takes_from == Author::Unknown));
+            }
+        }
+        Ok(false)
     }
 
     /// The turns after `turn` that may have left changes of unknown author, as a killed command does. Newest first.

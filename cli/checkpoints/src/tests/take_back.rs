@@ -143,6 +143,30 @@ fn turns_that_undo_skips_are_named_until_they_are_taken_back() {
 }
 
 #[test]
+fn the_unknown_rest_of_an_undone_turn_comes_before_an_earlier_turn() {
+    let mut session = Session::new();
+    session.edit(&[("kept", Some("aiex")), ("gone", Some("aiex"))]);
+    session.turn = 2;
+    session.step(&[], |project| {
+        project.change("gone", None);
+        project.write("made", "\0");
+        (Kind::Command(None), Vec::new())
+    });
+    let work = session.work();
+    let next = |scope| session.project.at(0).turn_to_undo(&work, scope).unwrap();
+    let undo = |scope| {
+        let plan = session.project.at(0).plan_undo(&work, 2, scope).unwrap();
+        session.carry_out(&plan);
+    };
+    undo(TakeBackScope::Own);
+    assert_eq!(next(TakeBackScope::Own), Some(1));
+    assert_eq!(next(TakeBackScope::AlsoUnknown), Some(2));
+    undo(TakeBackScope::AlsoUnknown);
+    assert_eq!(session.project.read("made"), None);
+    assert_eq!(next(TakeBackScope::AlsoUnknown), Some(1));
+}
+
+#[test]
 fn a_renamed_file_stays_when_its_old_name_is_taken() {
     let mut session = Session::new();
     session.project.write("old", "mine");
