@@ -260,12 +260,13 @@ pub fn nearest_and_further_test_files(
     // Its own tests may reach it through a behaviour, which no call shows.
     let mirrored = graph.module(&format!("{module}Test"));
     let mirrored = mirrored.map(|(_, file)| file.path.as_str());
-    for path in requests::request_tests(graph, module)
-        .into_iter()
-        .chain(mirrored)
-    {
+    let requests = requests::request_tests(graph, module);
+    let likely = requests.likely.into_iter().chain(mirrored);
+    let likely = likely.map(|path| (path, REQUEST_DISTANCE));
+    let possible = requests.possible.into_iter().map(|path| (path, u8::MAX));
+    for (path, distance) in likely.chain(possible) {
         if application(path) == own {
-            found.entry(path).or_insert(REQUEST_DISTANCE);
+            found.entry(path).or_insert(distance);
         }
     }
     let mut paths: Vec<(u8, &str)> = found

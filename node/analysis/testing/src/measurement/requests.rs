@@ -23,12 +23,20 @@ const CLIENTS: [&str; 4] = [
     "Plug.Test",
 ];
 
-/// Finds the test files that make requests, if a request can run the module: those that are named after a module on the
-/// way, or all where none is.
-pub(super) fn request_tests<'g>(graph: &'g CodeGraph, module: &str) -> Vec<&'g str> {
+/// The test files that make requests which may run a module.
+#[derive(Default)]
+pub(super) struct RequestTests<'g> {
+    /// Those that are named after a module on the way, or all where none is.
+    pub(super) likely: Vec<&'g str>,
+    /// The others. Only a run tells which paths they request.
+    pub(super) possible: Vec<&'g str>,
+}
+
+/// Finds none if no request can run the module.
+pub(super) fn request_tests<'g>(graph: &'g CodeGraph, module: &str) -> RequestTests<'g> {
     let entries = web_callers(graph, module);
     if entries.is_empty() {
-        return Vec::new();
+        return RequestTests::default();
     }
     let is_near = |file: &FileAnalysis| {
         let mut pairs = file
@@ -39,8 +47,14 @@ pub(super) fn request_tests<'g>(graph: &'g CodeGraph, module: &str) -> Vec<&'g s
     };
     let tests = graph.files().filter(|file| makes_requests(graph, file));
     let (near, others): (Vec<_>, Vec<_>) = tests.partition(|file| is_near(file));
-    let tests = if near.is_empty() { others } else { near };
-    tests.into_iter().map(|file| file.path.as_str()).collect()
+    let groups = if near.is_empty() {
+        [others, near]
+    } else {
+        [near, others]
+    };
+    let [likely, possible] =
+        groups.map(|files| files.into_iter().map(|file| file.path.as_str()).collect());
+    RequestTests { likely, possible }
 }
 
 /// `PageControllerTest` is named after `PageController`, and `ProductLiveTest` after `ProductLive.Index`.

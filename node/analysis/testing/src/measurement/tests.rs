@@ -120,9 +120,9 @@ fn tests_reach_modules_by_requests() {
     let files = WEB.map(|(path, text)| std::sync::Arc::new(analyze_file(path, text)));
     let graph = CodeGraph::build(&files);
     let (controller, live) = (WEB[5].0, WEB[6].0);
-    assert_eq!(test_files(&graph, "OrderController"), [controller]);
-    assert_eq!(test_files(&graph, "Orders"), [controller]);
-    assert_eq!(test_files(&graph, "CartLive.Index"), [live]);
+    assert_eq!(test_files(&graph, "OrderController"), [controller, live]);
+    assert_eq!(test_files(&graph, "Orders"), [controller, live]);
+    assert_eq!(test_files(&graph, "CartLive.Index"), [live, controller]);
     assert_eq!(test_files(&graph, "Badge"), [live, controller]);
     let mirrored = [
         analyze_file("lib/other.ex", "defmodule Other do\n  def f, do: 1\nend\n"),
