@@ -49,7 +49,10 @@ pub(crate) async fn inspect(
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, aiex_profile::Error> + Send + 'static,
 ) -> Result<T, Refusal> {
-    let failed = |message: String| Refusal::new(ErrorCode::Internal, message, "see the node's log");
+    let failed = |message: String| {
+        tracing::error!(error = message, "could not take a profile");
+        Refusal::new(ErrorCode::Internal, message, "see the node's log")
+    };
     match tokio::task::spawn_blocking(work).await {
         Ok(Ok(done)) => Ok(done),
         Ok(Err(busy @ aiex_profile::Error::Busy)) => Err(Refusal::new(
