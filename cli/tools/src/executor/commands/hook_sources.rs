@@ -47,15 +47,10 @@ impl HookSources {
         let changed = links.filter(|(link, target)| link.read_link().ok().as_ref() != Some(target));
         changed.map(|(link, target)| {
             let paths = [target, link].map(|path| path.to_string_lossy());
-            // `ln` would put the link into a directory that took its place
-            let (first, options) = if link.is_dir() && !link.is_symlink() {
-                ("move that directory away first; ", "-s")
-            } else {
-                ("", "-sfn")
-            };
-            let command = shell_line(&["ln", options, "--", &paths[0], &paths[1]]);
+            // no -f: what took its place may be the person's own save
+            let command = shell_line(&["ln", "-s", "--", &paths[0], &paths[1]]);
             format!(
-                "the symbolic link {} to {} was removed or replaced while it ran; {first}to restore it: {command}",
+                "the symbolic link {} to {} was removed or replaced while it ran; to restore it, move away whatever took its place, then run: {command}",
                 link.file_name().unwrap_or_default().display(),
                 target.display()
             )

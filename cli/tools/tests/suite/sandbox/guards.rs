@@ -296,7 +296,8 @@ fn a_hook_cannot_replace_a_link_unnoticed() {
     let report = project.executor.stop_hook(&hook, &rules, "session", false);
     let said = report.expect("a warning").said;
     assert!(said.contains("link AGENTS.md to README.md was"), "{said}");
-    let (_, command) = said.split_once("to restore it: ").expect(&said);
+    let (_, command) = said.split_once("then run: ").expect(&said);
+    std::fs::rename(project.path("AGENTS.md"), project.path("replaced")).unwrap();
     let restored = std::process::Command::new("sh")
         .args(["-c", command.lines().next().unwrap()])
         .status();
