@@ -155,8 +155,22 @@ fn entry(window: &EventWindow, recorded: &Recorded) -> Option<Markup> {
         Event::CallPlanned { call_id, .. } if window.was_planned_again(call_id, recorded.seq) => {
             remark("the plan changed, so earlier approvals no longer count".to_owned())
         }
+        // an import records it again, so that erasure by age counts from then
+        Event::SessionArchived if was_archived_before(window, recorded) => return None,
         other => remark(session_change(other, &who)?),
     })
+}
+
+fn was_archived_before(window: &EventWindow, recorded: &Recorded) -> bool {
+    let mut newest_first = window.events.iter().rev();
+    let last_change = newest_first.find(|earlier| {
+        earlier.seq < recorded.seq
+            && matches!(
+                earlier.event,
+                Event::SessionArchived | Event::SessionUnarchived
+            )
+    });
+    last_change.is_some_and(|change| matches!(change.event, Event::SessionArchived))
 }
 
 fn is_shown_later(window: &EventWindow, recorded: &Recorded, call_id: &str) -> bool {
@@ -305,5 +319,35 @@ fn cut(
         @if text.len() > bytes_max {
             p.title { "Truncated. " a href={ "/console/sessions/" (window.summary.session_id) "/events/" (recorded.seq) } { "Download all of it" } }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_session_is_archived_once_until_it_is_unarchived() {
+        use Event::{SessionArchived, SessionUnarchived};
+        let events = [
+            SessionArchived,
+            SessionArchived,
+            SessionUnarchived,
+            SessionArchived,
+        ];
+        let recorded = |(seq, event)| Recorded {
+            seq,
+            at_unix_ms: 0,
+            actor: "user:ana".to_owned(),
+            event,
+        };
+        let window = EventWindow {
+            summary: Default::default(),
+            events: (1..).zip(events).map(recorded).collect(),
+            before: 0,
+        };
+        let page = timeline(&window).0.into_string();
+        let shown = [1, 2, 3, 4].map(|seq| page.contains(&format!(r#"id="e{seq}""#)));
+        assert_eq!(shown, [true, false, true, true], "{page}");
     }
 }
