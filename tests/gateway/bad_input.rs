@@ -194,6 +194,31 @@ fn half_an_emoji_is_no_reason_to_refuse() -> Result<()> {
     Ok(())
 }
 
+/// JSON whose depth is hidden in strings that `serde_json` parses again (RUSTSEC-2026-0650). Fits the 64 KiB of `/mcp`.
+fn nested_in_raw_values() -> String {
+    let (open, close) = ("[".repeat(120), "]".repeat(120));
+    (0..66).fold("0".to_owned(), |inner, _| {
+        let escaped = inner.replace('\\', r"\u005c").replace('"', r"\u0022");
+        format!(r#"{{"$serde_json::private::RawValue":"{open}{escaped}{close}"}}"#)
+    })
+}
+
+#[test]
+fn hidden_nesting_does_not_overflow_the_stack() -> Result<()> {
+    let world = World::start(script(), "")?;
+    let identity = bearer(&world.node.token()?);
+    let headers = format!(
+        "{identity}content-type: application/json\r\naccept: application/json, text/event-stream\r\n"
+    );
+    let body = nested_in_raw_values();
+    let answer = Client::connect(&world.node.address)?.ask("/mcp", &headers, body.as_bytes())?;
+    ensure!(answer.status == 400, "{answer:?}");
+
+    let answer = Client::connect(&world.node.address)?.ask(CHAT, &identity, ASKED.as_bytes())?;
+    ensure!(answer.status == 200, "{answer:?}");
+    Ok(())
+}
+
 #[test]
 fn damaged_bodies_are_answered() -> Result<()> {
     let world = World::start(script(), "")?;

@@ -135,4 +135,11 @@ mod tests {
         assert!(from_line(&long, 1).ends_with("continue with start_line 2]"));
         assert_eq!(from_line(&long, 2), "end\n");
     }
+
+    /// The exception for RUSTSEC-2026-0736 in `deny.toml` rests on this.
+    #[test]
+    fn the_address_of_a_link_is_left_out() {
+        let page = "<a href=\"https://example.com/\x1b[2J\">Ecto</a>".to_owned();
+        assert_eq!(as_text("text/html", page).unwrap(), "[Ecto]\n");
+    }
 }
