@@ -196,8 +196,12 @@ fn half_an_emoji_is_no_reason_to_refuse() -> Result<()> {
 
 /// JSON whose depth is hidden in strings that `serde_json` parses again (RUSTSEC-2026-0650). Fits the 64 KiB of `/mcp`.
 fn nested_in_raw_values() -> String {
-    let (open, close) = ("[".repeat(120), "]".repeat(120));
-    (0..66).fold("0".to_owned(), |inner, _| {
+    // Each layer stays below the parser's limit of 128 levels.
+    const LEVELS: usize = 120;
+    const LAYERS: usize = 66;
+    let open = "[".repeat(LEVELS);
+    let close = "]".repeat(LEVELS);
+    (0..LAYERS).fold("0".to_owned(), |inner, _| {
         let escaped = inner.replace('\\', r"\u005c").replace('"', r"\u0022");
         format!(r#"{{"$serde_json::private::RawValue":"{open}{escaped}{close}"}}"#)
     })
