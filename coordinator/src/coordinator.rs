@@ -110,10 +110,12 @@ impl Coordinator {
                 return Ok(());
             };
             leadership_transfer::transfer_all(&local).await;
+            let changing = local.changing_replicas.lock().await;
             drop(background_tasks);
             let groups = local.shards().into_iter().map(|(_, group)| group);
             let groups: Vec<_> = groups.chain([Arc::clone(&local.metadata)]).collect();
             let stopped = join_all(groups.iter().map(|group| group.shutdown())).await;
+            drop(changing);
             if let Some(peers) = &local.peers {
                 // A peer that does not hear the good-bye finds out by itself.
                 let _ = peers.gossip.leave().await;

@@ -48,8 +48,9 @@ pub(crate) struct LocalNode {
     pub(crate) silent_nodes: SilentNodes,
     pub(crate) unheard_nodes: UnheardNodes,
     pub(crate) queries: OnceLock<QueryHandler>,
-    /// Held while a replica is made its shard's only member.
-    pub(crate) restoring: tokio::sync::Mutex<()>,
+    /// Held while a running node starts or stops a replica. A shutdown waits for it: a replica that runs but is not in
+    /// `shards` would never be stopped, and would keep the databases open.
+    pub(crate) changing_replicas: tokio::sync::Mutex<()>,
     pub(crate) blob_status: BlobStatus,
     /// Admission by the limits of the cluster; open reservations keep it alive after the node has stopped.
     pub(crate) quota: Arc<Admission>,
@@ -81,7 +82,7 @@ impl LocalNode {
             silent_nodes: SilentNodes::default(),
             unheard_nodes: UnheardNodes::default(),
             queries: OnceLock::new(),
-            restoring: tokio::sync::Mutex::default(),
+            changing_replicas: tokio::sync::Mutex::default(),
             peers,
             views: RemoteReads::default(),
             blob_status: BlobStatus::default(),

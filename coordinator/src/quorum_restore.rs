@@ -94,7 +94,7 @@ pub(crate) async fn lead_alone(local: &Arc<LocalNode>, shard: ShardId) -> Result
     let runtime = local.group_factory.runtime.clone();
     let local = Arc::clone(local);
     let restart = async move {
-        let _one_at_a_time = local.restoring.lock().await;
+        let _one_at_a_time = local.changing_replicas.lock().await;
         if let Some(table) = local.read(METADATA, read_table).await?? {
             local.learn_table(table);
         }

@@ -62,11 +62,17 @@ impl ReplicaReconciler {
             let wanted = entry.replicas.iter().chain(&entry.holders);
             if wanted.copied().any(|node| node == self.local.node)
                 && self.local.shard(shard).is_none()
-                && let Err(error) = self.local.start_shard(shard, None).await
+                && let Err(error) = self.start(shard).await
             {
                 tracing::error!(%shard, %error, "could not start a replica");
             }
         }
+    }
+
+    async fn start(&self, shard: ShardId) -> Result<(), Error> {
+        let _changing = self.local.changing_replicas.lock().await;
+        self.local.start_shard(shard, None).await?;
+        Ok(())
     }
 
     /// Stops and erases replicas that left their shard a while ago.
@@ -129,6 +135,7 @@ impl ReplicaReconciler {
     }
 
     async fn erase(&self, shard: ShardId) -> Result<(), Error> {
+        let changing = self.local.changing_replicas.lock().await;
         let group = match self.local.shard(shard) {
             Some(group) => group,
             // Only a group can erase its stores.
@@ -137,6 +144,7 @@ impl ReplicaReconciler {
         self.local.remove_shard(shard);
         self.local.blob_status.set_has_all(shard, false);
         group.shutdown().await?;
+        drop(changing);
         group.erase().await?;
         let blobs = move |store: &BlobStore| store.remove_all(GroupId(shard.0));
         self.local.on_disk(blobs).await

@@ -116,7 +116,8 @@ fn a_node_that_still_joins_ends_at_a_signal_and_joins_another_time() -> Result<(
     let (mut child, _) = site.until_it_says(command, "\"serving\"", JOINS_WITHIN)?;
     terminate(child.id())?;
     let code = wait_for_exit(&mut child, JOINS_WITHIN)?;
-    ensure!(code == Some(0), "exit {code:?}");
+    let said = std::fs::read_to_string(site.home.path().join("joining.log"))?;
+    ensure!(code == Some(0), "exit {code:?}: {said}");
     Ok(())
 }
 

@@ -88,7 +88,7 @@ impl Node {
         }
     }
 
-    fn address(&self) -> String {
+    pub(crate) fn address(&self) -> String {
         self.handle.peer_addresses().unwrap().0
     }
 

@@ -17,3 +17,4 @@ mod node_process;
 mod one_node;
 mod quota;
 mod refusals;
+mod shutdown;
