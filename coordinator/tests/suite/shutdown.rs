@@ -24,6 +24,12 @@ async fn a_stop_during_the_start_of_a_replica_releases_the_stores() {
 
 async fn stop_after_steps(steps: usize) {
     let mut founder = Node::start(&[]).await;
+    // A node that is admitted before this finds the founder by a remote read, which a non-blocking state cannot make.
+    wait_until(|| {
+        let table = founder.handle.table();
+        !table.nodes()[0].facts.gossip_address.is_empty()
+    })
+    .await;
     let dir = tempfile::tempdir().unwrap();
     let state = Arc::new(SimState::non_blocking());
     let log = SimDisk::default().open_log(LogConfig::default()).unwrap();
