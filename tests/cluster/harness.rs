@@ -1,9 +1,11 @@
 //! A cluster, a project of one file, and a user who can go to any node.
 
 use aiex_client::{Client, Endpoints, Token};
+use aiex_placement::{NodeId, NodeState, NodeView, assign_replicas};
 use aiex_tests::{Cluster, CommandLine, Node, Ran, binary, wait_until};
 use anyhow::{Context, Result};
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 use tempfile::TempDir;
@@ -41,24 +43,15 @@ impl World {
         Ok(world)
     }
 
-    /// Waits until each shard has so many replicas, and each member holds some.
+    /// Waits until each shard has so many replicas, on the members where they will stay.
+    ///
+    /// `shards_moving` cannot tell: shards move in rounds, and it is empty between two.
     pub(crate) fn wait_until_placed(&self, asked: usize, replicas: u64) -> Result<()> {
         let mut cluster = Value::Null;
         let waited = wait_until("the replicas are placed", SETTLED_WITHIN, || {
             cluster = self.document(asked, &["show", "cluster"])?;
-            let members = cluster["nodes"]
-                .as_array()
-                .into_iter()
-                .flatten()
-                .filter(|node| node["state"] != "gone");
-            let held = Vec::from_iter(members.filter_map(|node| node["shards_total"].as_u64()));
-            Ok(cluster["health"] == "healthy"
-                && cluster["shards_moving"] == Value::Array(Vec::new())
-                && !held.contains(&0)
-                && cluster["shards_total"]
-                    .as_u64()
-                    .map(|shards| shards * replicas)
-                    == Some(held.iter().sum()))
+            let shards = self.document(asked, &["list", "shards"])?;
+            Ok(cluster["health"] == "healthy" && is_placed(&cluster, &shards, replicas)?)
         });
         waited.with_context(|| format!("{cluster:#}"))
     }
@@ -140,4 +133,38 @@ impl World {
             Ok(wanted(&self.document(0, args)?))
         })
     }
+}
+
+/// Compares the documents of `show cluster` and `list shards` with the target of the placement function.
+fn is_placed(cluster: &Value, listed: &Value, replicas: u64) -> Result<bool> {
+    let nodes = cluster["nodes"].as_array().context("no nodes")?;
+    let members = nodes
+        .iter()
+        .filter(|node| node["state"] != "gone")
+        .map(|node| {
+            Ok(NodeView {
+                id: node_id(&node["node_id"])?,
+                zone: node["zone"].as_str().unwrap_or_default().to_owned(),
+                weight: 1,
+                state: NodeState::Up,
+                is_disk_full: false,
+            })
+        })
+        .collect::<Result<Vec<_>>>()?;
+    let shards = listed["shards"].as_array().context("no shards")?;
+    let targets = assign_replicas(&members, shards.len().try_into()?, replicas.try_into()?);
+    for (shard, target) in shards.iter().zip(targets) {
+        let holders = shard["replicas"].as_array().context("no replicas")?;
+        let holders: BTreeSet<NodeId> = holders.iter().map(node_id).collect::<Result<_>>()?;
+        if holders != BTreeSet::from_iter(target.replicas) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+fn node_id(name: &Value) -> Result<NodeId> {
+    let number = name.as_str().and_then(|name| name.strip_prefix('n'));
+    let number = number.with_context(|| format!("{name} is no node id"))?;
+    Ok(NodeId(number.parse()?))
 }
