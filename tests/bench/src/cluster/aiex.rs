@@ -4,14 +4,15 @@ use crate::cluster::driver::{Calls, Cluster, Driver, PAYLOAD_BYTES};
 use crate::cluster::leader_connections;
 use crate::cluster::members::{Launch, MEMBERS, Members, free_ports, wait_for};
 use aiex_client::{Client, Endpoints, Token};
-use aiex_placement::slot_of;
+use aiex_placement::{NodeId, NodeState, NodeView, assign_shards_v1, slot_of};
 use aiex_proto::v1::{
-    AddNoteRequest, CreateSessionRequest, DecommissionNodeRequest, DrainNodeRequest,
+    AddNoteRequest, ClusterStatus, CreateSessionRequest, DecommissionNodeRequest, DrainNodeRequest,
     ListNodesRequest, ListSessionsRequest, ListShardsRequest, ShowClusterRequest,
 };
 use anyhow::{Context as _, ensure};
 use async_trait::async_trait;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -306,6 +307,29 @@ pub(crate) async fn create_session(client: &Client) -> anyhow::Result<Uuid> {
     Ok(created.session_id.parse()?)
 }
 
+/// Whether each shard is where it will stay. `shards_moving` cannot tell: it is empty between two rounds of moves.
+fn is_placed(status: &ClusterStatus) -> anyhow::Result<bool> {
+    let mut members = Vec::new();
+    for node in status.nodes.iter().filter(|node| node.state != "gone") {
+        members.push(NodeView {
+            id: NodeId(node.node_id.trim_start_matches('n').parse()?),
+            zone: node.zone.clone(),
+            weight: 1,
+            state: NodeState::Up,
+            is_disk_full: false,
+        });
+    }
+    let targets = assign_shards_v1(&members, status.shards_total.try_into()?);
+    let wanted = targets
+        .iter()
+        .map(|target| BTreeSet::from_iter(target.replicas.iter().map(NodeId::to_string)));
+    let held = status
+        .shards
+        .iter()
+        .map(|shard| BTreeSet::from_iter(shard.replicas.iter().cloned()));
+    Ok(held.eq(wanted))
+}
+
 /// The shard of a session, as the first table of a cluster spreads slots over shards.
 fn shard_of(session: &Uuid, shards: usize) -> usize {
     usize::from(slot_of(session.as_bytes()).0) % shards
@@ -340,7 +364,7 @@ impl Cluster for Aiex {
             "a node has not joined"
         );
         ensure!(status.health == "healthy", "{}", status.reasons.join("; "));
-        ensure!(status.shards_moving.is_empty(), "shards are moving");
+        ensure!(is_placed(&status)?, "shards are moving");
         Ok(())
     }
 
