@@ -3,7 +3,7 @@
 use aiex_client::{Client, Endpoints, Token};
 use aiex_placement::{NodeId, NodeState, NodeView, assign_replicas};
 use aiex_tests::{Cluster, CommandLine, Node, Ran, binary, wait_until};
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -45,13 +45,15 @@ impl World {
 
     /// Waits until each shard has so many replicas, on the members where they will stay.
     ///
-    /// `shards_moving` cannot tell: shards move in rounds, and it is empty between two.
+    /// `shards_moving` alone cannot tell: shards move in rounds, and it is empty between two.
     pub(crate) fn wait_until_placed(&self, asked: usize, replicas: u64) -> Result<()> {
         let mut cluster = Value::Null;
         let waited = wait_until("the replicas are placed", SETTLED_WITHIN, || {
             cluster = self.document(asked, &["show", "cluster"])?;
             let shards = self.document(asked, &["list", "shards"])?;
-            Ok(cluster["health"] == "healthy" && is_placed(&cluster, &shards, replicas)?)
+            Ok(cluster["health"] == "healthy"
+                && cluster["shards_moving"] == Value::Array(Vec::new())
+                && is_placed(&cluster, &shards, replicas)?)
         });
         waited.with_context(|| format!("{cluster:#}"))
     }
@@ -152,6 +154,7 @@ fn is_placed(cluster: &Value, listed: &Value, replicas: u64) -> Result<bool> {
         })
         .collect::<Result<Vec<_>>>()?;
     let shards = listed["shards"].as_array().context("no shards")?;
+    ensure!(cluster["shards_total"] == shards.len(), "{listed:#}");
     let targets = assign_replicas(&members, shards.len().try_into()?, replicas.try_into()?);
     for (shard, target) in shards.iter().zip(targets) {
         let holders = shard["replicas"].as_array().context("no replicas")?;

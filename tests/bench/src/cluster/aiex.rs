@@ -307,7 +307,7 @@ pub(crate) async fn create_session(client: &Client) -> anyhow::Result<Uuid> {
     Ok(created.session_id.parse()?)
 }
 
-/// Whether each shard is where it will stay. `shards_moving` cannot tell: it is empty between two rounds of moves.
+/// Whether each shard is where it will stay. `shards_moving` alone cannot tell: it is empty between two rounds of moves.
 fn is_placed(status: &ClusterStatus) -> anyhow::Result<bool> {
     let mut members = Vec::new();
     for node in status.nodes.iter().filter(|node| node.state != "gone") {
@@ -327,7 +327,7 @@ fn is_placed(status: &ClusterStatus) -> anyhow::Result<bool> {
         .shards
         .iter()
         .map(|shard| BTreeSet::from_iter(shard.replicas.iter().cloned()));
-    Ok(held.eq(wanted))
+    Ok(status.shards_moving.is_empty() && held.eq(wanted))
 }
 
 /// The shard of a session, as the first table of a cluster spreads slots over shards.
