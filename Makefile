@@ -25,8 +25,8 @@ BUILD_BENCH := cargo build --profile shipped --locked -p aiex-bench
 # Where `make install` puts what `make build` makes. PROGRAMS=aiex leaves out the node, and with it RocksDB.
 PREFIX ?= $(HOME)/.local
 PROGRAMS ?= aiex aiex-node
-# The commits of 0.1.0, 0.2.0, 0.3.0 and 0.4.0.
-RELEASES := 52246a3 8232030 c38e1943 c1a2e071
+# The commits of 0.1.0, 0.2.0, 0.3.0, 0.4.0 and 0.5.0.
+RELEASES := 52246a3 8232030 c38e1943 c1a2e071 77b8cb5a
 # Runs chosen tests without a time limit.
 SOAK := AIEX_SEED=$(or $(SEED),1) tests/suite only --profile soak
 # How many random ones `make bench-elixir` applies.

@@ -9,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/name: aiex
     app.kubernetes.io/instance: "aiex"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: aiex, app.kubernetes.io/instance: "aiex"}
@@ -47,7 +47,7 @@ metadata:
   labels:
     app.kubernetes.io/name: aiex
     app.kubernetes.io/instance: "aiex"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   maxUnavailable: 1
   # A pod that is not ready may still hold one of the last two copies.
@@ -67,7 +67,7 @@ metadata:
   labels:
     app.kubernetes.io/name: aiex
     app.kubernetes.io/instance: "aiex"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
   annotations:
     aiex/may-shrink-to: "0"
 data:
@@ -88,7 +88,7 @@ metadata:
   labels:
     app.kubernetes.io/name: aiex
     app.kubernetes.io/instance: "aiex"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
   annotations: {}
 spec:
   type: ClusterIP
@@ -108,7 +108,7 @@ metadata:
   labels:
     app.kubernetes.io/name: aiex
     app.kubernetes.io/instance: "aiex"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   clusterIP: None
   # Nodes must find each other to become ready.
@@ -129,7 +129,7 @@ metadata:
   labels:
     app.kubernetes.io/name: aiex
     app.kubernetes.io/instance: "aiex"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
   annotations:
     aiex/may-shrink-to: "0"
     aiex/chart: "aiex"
@@ -188,7 +188,7 @@ spec:
               app.kubernetes.io/component: node
       containers:
         - name: node
-          image: "localhost/aiex:0.5.0"
+          image: "localhost/aiex:0.6.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

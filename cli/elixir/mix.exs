@@ -1,7 +1,7 @@
 defmodule Aiex.MixProject do
   use Mix.Project
 
-  @version "0.5.0"
+  @version "0.6.0"
 
   def project do
     [
