@@ -5,7 +5,7 @@ use anyhow::Result;
 use std::collections::BTreeMap;
 use std::process::Command;
 
-/// Lines of a source file without its inline tests.
+/// The most lines of code in a source file. Inline tests, comments and blank lines do not count.
 const LINES_MAX: usize = 500;
 
 /// Flat lists of same-shaped items, each with its reason.
@@ -46,6 +46,20 @@ fn before_inline_tests(text: &str) -> &str {
     &text[..end.unwrap_or(text.len())]
 }
 
+/// Counts the lines that are neither blank nor a comment, so that explaining code never makes a file too long.
+fn lines_of_code(text: &str) -> usize {
+    text.lines()
+        .map(str::trim_start)
+        .filter(|line| !line.is_empty() && !line.starts_with("//"))
+        .count()
+}
+
+#[test]
+fn comments_and_blank_lines_are_not_counted() {
+    let text = "//! A file.\n\n/// Runs.\nfn run() {\n    // A reason.\n    go(); // Another.\n}\n";
+    assert_eq!(lines_of_code(text), 3);
+}
+
 #[test]
 fn product_code_is_not_taken_for_tests() {
     for name in ["a/test_map.rs", "a/red_tests.rs", "a/run_tests/text.rs"] {
@@ -67,7 +81,7 @@ fn files_fit_a_head() -> Result<()> {
             continue;
         }
         let text = read(name)?;
-        let lines = before_inline_tests(&text).lines().count();
+        let lines = lines_of_code(before_inline_tests(&text));
         if lines > LINES_MAX {
             long.push(format!("{name}: {lines} lines, at most {LINES_MAX}"));
         }
