@@ -383,11 +383,9 @@ impl Workplace {
 
     /// Fails when `exclude` has an invalid glob.
     pub(crate) fn excluded(&self) -> Result<ExcludedFiles, Error> {
-        Ok(ExcludedFiles::of(
-            &self.project.root,
-            &self.settings.exclude,
-            &self.setup,
-        )?)
+        let (root, home) = (&self.project.root, self.person.home.as_deref());
+        let excluded = ExcludedFiles::of_globs(root, home, &self.settings.exclude)?;
+        Ok(excluded.with_lists(&self.setup))
     }
 
     /// The paths of the files that a turn would send.

@@ -4,14 +4,15 @@
 
 mod hook_entry;
 
+use crate::excluded_files::is_same_directory;
 use crate::mcp_servers::McpTransport;
 use crate::{repository_top, source_hashes};
-use aiex_policy::DenyList;
+use aiex_policy::{DenyList, EntryOutcome, PathOrigin};
 use aiex_tools::{Hook, HookEvent};
 use serde::Deserialize as _;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 const SETTINGS: [&str; 2] = [".claude/settings.json", ".claude/settings.local.json"];
 /// What a company's administrators set for everyone on the machine.
@@ -190,17 +191,20 @@ impl AgentSetup {
             let entry = entry
                 .as_str()
                 .map_or_else(|| entry.to_string(), |it| it.trim().to_owned());
-            let in_project = |pattern: &str| vec![place.in_project(pattern)];
-            let is_obeyed = obeyed < ENTRIES_MAX
-                && if key == "ask" {
-                    self.ask_list.add_asked(&entry, source, in_project)
-                } else {
-                    self.deny_list.add(&entry, source, in_project)
-                };
-            if is_obeyed {
-                obeyed += 1;
-            } else {
-                refused.push(entry);
+            let outcome = place.with_origin(|origin| match key {
+                _ if obeyed >= ENTRIES_MAX => EntryOutcome::Unsupported,
+                "ask" => self.ask_list.add_asked(&entry, source, Some(origin)),
+                _ => self.deny_list.add(&entry, source, Some(origin)),
+            });
+            match outcome {
+                EntryOutcome::Obeyed => obeyed += 1,
+                EntryOutcome::Doubtful(flaw) => {
+                    obeyed += 1;
+                    self.warnings.push(format!(
+                        "{source}: check the {key} entry {entry:.200}: {flaw}"
+                    ));
+                }
+                EntryOutcome::Unsupported => refused.push(entry),
             }
         }
         if obeyed > 0 {
@@ -327,48 +331,20 @@ impl AgentSetup {
 }
 
 impl SetupPlace<'_> {
-    /// A pattern as `.gitignore` in the project would write it. One about another place matches nothing there.
-    fn in_project(&self, pattern: &str) -> String {
-        let base = if self.shown == "~/" {
+    /// Calls `read` with the place that the paths in these settings start from.
+    fn with_origin<T>(&self, read: impl FnOnce(&PathOrigin<'_>) -> T) -> T {
+        // The settings in the home directory are meant for whichever project is open.
+        let directory = if self.shown == "~/" {
             self.root
         } else {
             self.directory
         };
-        let full = match (
-            pattern.strip_prefix("//"),
-            pattern.strip_prefix("~/").zip(self.home),
-        ) {
-            (Some(absolute), _) => Path::new("/").join(absolute),
-            (_, Some((below, home))) => home.join(below),
-            _ if Path::new(pattern).starts_with(self.root) => pattern.into(),
-            _ if !pattern.trim_end_matches('/').contains('/') => return pattern.to_owned(),
-            _ => base.join(pattern.trim_start_matches('/')),
-        };
-        let mut names = full.iter().peekable();
-        for own in self.root {
-            match names.next_if(|it| *it != "**") {
-                Some(name)
-                    if !aiex_contract::wildcard_matches(
-                        &name.to_string_lossy(),
-                        &own.to_string_lossy(),
-                    ) =>
-                {
-                    // Claude Code reads it from where it was started
-                    return format!(
-                        "/{}",
-                        pattern
-                            .trim_start_matches("./")
-                            .trim_start_matches('/')
-                            .replace("../", "~/")
-                    );
-                }
-                _ => {}
-            }
-        }
-        match PathBuf::from_iter(names).display().to_string() {
-            rest if rest.is_empty() => "*".to_owned(),
-            rest => format!("/{rest}"),
-        }
+        read(&PathOrigin {
+            project: self.root,
+            directory,
+            home: self.home,
+            is_project: &|path| is_same_directory(path, self.root),
+        })
     }
 }
 

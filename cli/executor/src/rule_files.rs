@@ -345,7 +345,7 @@ mod tests {
         let root = home.path().join("repo/api");
         let found = FoundRules::find(
             &root,
-            &ExcludedFiles::of_globs(&root, exclude).unwrap(),
+            &ExcludedFiles::of_globs(&root, None, exclude).unwrap(),
             &person,
             &closed(),
         );

@@ -6,7 +6,7 @@
 use crate::error::Error;
 use crate::{ExcludedFiles, PROJECT_FILE};
 use aiex_contract::RULE_FILE_NAMES;
-use aiex_project_files::walker;
+use aiex_project_files::walker_without;
 use aiex_proto::code::ErrorCode;
 use rustix::fs::{Mode, OFlags};
 use serde::{Deserialize, Serialize};
@@ -88,7 +88,9 @@ impl Tree {
         now_ns: i64,
     ) -> Result<Self, Error> {
         let mut tree = Self::default();
-        let walk = walker(root).overrides(exclude.globs()).build();
+        let skipped = exclude.clone();
+        let walk =
+            walker_without(root, move |directory| skipped.covers_directory(directory)).build();
         for (looked_at, entry) in walk.enumerate() {
             if looked_at >= ENTRIES_MAX {
                 return Err(too_much(
@@ -101,7 +103,9 @@ impl Tree {
             let Some(path) = relative(root, entry.path()) else {
                 continue;
             };
-            if !entry.file_type().is_some_and(|kind| kind.is_file()) || exclude.is_listed(&path) {
+            if !entry.file_type().is_some_and(|kind| kind.is_file())
+                || exclude.covers(Path::new(&path))
+            {
                 continue;
             }
             if is_inner_settings(&path) && entry.metadata().is_ok_and(|metadata| metadata.len() > 0)

@@ -51,6 +51,9 @@ pub async fn send_sources(
         tell(Notice::Progress("reading the project"));
         let (tree, rule_list, importers) = walk_tree(place, closed).await?;
         if walk == 0 {
+            for warning in place.exclude.warnings(place.root) {
+                tell(Notice::Warning(&warning));
+            }
             tell_skipped(&tree, tell);
             if let Some(warning) = place.person.purpose.warning_about(&rule_list) {
                 tell(Notice::Warning(&warning));

@@ -191,10 +191,19 @@ fn setup_checks(workplace: &Workplace) -> Vec<Check> {
         .iter()
         .chain(&workplace.setup.unreadable)
         .map(|it| check("agents", State::Warn, it, ""));
+    let about_exclude = workplace.excluded().map_or_else(
+        |error| vec![error.to_string()],
+        |excluded| excluded.warnings(&workplace.project.root),
+    );
+    let about_exclude = about_exclude
+        .into_iter()
+        .map(|warning| check("exclude", State::Warn, warning, ""));
+
     used.into_iter()
         .map(|it| ok("agents", format!("used: {it}")))
         .chain(unused)
         .chain(warnings)
+        .chain(about_exclude)
         .collect()
 }
 

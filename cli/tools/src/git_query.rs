@@ -118,9 +118,9 @@ pub(crate) fn matching<'p>(
     magic: &'static str,
 ) -> impl Iterator<Item = String> {
     patterns.flat_map(move |pattern| {
-        // Git has more wildcards than rules have, and ignores the case of ASCII only
-        let is_special = |it: char| !it.is_ascii() || "?[\\".contains(it);
-        let pattern = pattern.trim_end_matches('/').replace(is_special, "*");
+        // Git reads classes and escapes in its own way, and ignores the case of ASCII only.
+        let pattern = aiex_contract::with_stars_only(pattern.trim_end_matches('/'))
+            .replace(|character: char| !character.is_ascii(), "*");
         ["", "/*"].map(|below| format!(":({magic}){pattern}{below}"))
     })
 }

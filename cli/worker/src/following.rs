@@ -185,7 +185,7 @@ impl WorkerRun {
 
     /// By the policy, or by a checkout's `exclude`.
     pub(crate) fn kept_from_worker(&self) -> Result<impl Fn(&Path) -> bool, StepError> {
-        let excluded = ExcludedFiles::of_globs(&self.trees.root, &self.limits()?.exclude)?;
+        let excluded = ExcludedFiles::of_globs(&self.trees.root, None, &self.limits()?.exclude)?;
         Ok(move |path: &Path| {
             self.is_unreadable(path)
                 || self.work.request.body_digest.is_empty() && excluded.covers(path)

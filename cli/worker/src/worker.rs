@@ -210,7 +210,8 @@ impl WorkerRun {
     /// A tree that comes from a forge has these files, too.
     pub(crate) fn excluded(&self) -> Result<ExcludedFiles, Error> {
         let root = &self.trees.root;
-        ExcludedFiles::of(root, &self.limits()?.exclude, &AgentSetup::of_tree(root))
+        let excluded = ExcludedFiles::of_globs(root, None, &self.limits()?.exclude)?;
+        Ok(excluded.with_lists(&AgentSetup::of_tree(root)))
     }
 
     /// The sender's rules, without those that the policy has closed since.

@@ -22,6 +22,7 @@ mod message;
 mod moved_files;
 mod needs;
 mod own_calls;
+mod path_pattern;
 mod refactoring;
 mod restrictions;
 mod rule_files;
@@ -61,9 +62,10 @@ pub use needs::{ExtraAccess, NEEDS_TERM, Need};
 pub use own_calls::{
     JOINED_EDIT, JOINED_EDITS_TERM, NOT_APPLIED, NOTICE, RETRYING, is_bookkeeping,
 };
+pub use path_pattern::{Star, class_at_start, path_matches, with_stars_only};
 pub use refactoring::{Operands, Refactoring, RefactoringDescription};
 pub use restrictions::{
-    GRANTS_TERM, GrantRule, PathRule, RESTRICTIONS_TERM, Restrictions, SERVICES_TERM, path_matches,
+    GRANTS_TERM, GrantRule, PathRule, RESTRICTIONS_TERM, Restrictions, SERVICES_TERM,
     wildcard_matches,
 };
 pub use rule_files::{

@@ -1,5 +1,6 @@
 //! What the cluster's policy comes to for one tool call. The executor enforces it: only it knows which files are meant.
 
+use crate::path_pattern::path_matches;
 use serde::{Deserialize, Serialize};
 
 /// What an executor that enforces [`Restrictions`] lists among its terms.
@@ -62,16 +63,6 @@ impl PathRule {
     }
 }
 
-/// True when the pattern fits the path or a directory above it, in any case: some file systems ignore that.
-pub fn path_matches(pattern: &str, path: &str) -> bool {
-    let (pattern, path) = (pattern.to_lowercase(), path.to_lowercase());
-    let mut ends = path
-        .match_indices('/')
-        .map(|(at, _)| at)
-        .chain([path.len()]);
-    ends.any(|end| wildcard_matches(pattern.trim_end_matches('/'), &path[..end]))
-}
-
 /// `*` stands for any text, also for none and for `/`; all else stands for itself.
 pub fn wildcard_matches(pattern: &str, text: &str) -> bool {
     let mut parts = pattern.split('*');
@@ -83,24 +74,4 @@ pub fn wildcard_matches(pattern: &str, text: &str) -> bool {
     };
     let rest = parts.try_fold(rest, |rest, part| Some(rest.split_once(part)?.1));
     rest.is_some_and(|rest| rest.ends_with(last))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::path_matches;
-
-    #[test]
-    fn a_pattern_covers_whole_names_and_what_is_below_them() {
-        for (pattern, path, fits) in [
-            ("config", "config/prod.exs", true),
-            ("config/", "Config/prod.exs", true),
-            ("config", "configuration.md", false),
-            ("*.pem", "priv/cert/a.pem", true),
-            ("lib/**.ex", "lib/a/b.ex", true),
-            ("ab*ba", "aba", false),
-            ("*/migrations", "priv/repo/migrations/1.exs", true),
-        ] {
-            assert_eq!(path_matches(pattern, path), fits, "{pattern} {path}");
-        }
-    }
 }

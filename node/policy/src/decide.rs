@@ -1,8 +1,9 @@
 //! What a policy says to one request.
 
 use crate::approval::{Approvals, among, refusal_of_terms};
+use crate::command_pattern::command_matches;
 use crate::deed::{Deed, Risk};
-use crate::patterns::{command_matches, path_rules};
+use crate::path_entry::{PathEntry, PathList, path_rules};
 use crate::rules::{AccessKind, PolicyRule, RuleEffect, TeamPolicy};
 use crate::schedule::{is_morning_after, is_within};
 use aiex_contract::{GrantRule, PathRule, Restrictions, wildcard_matches};
@@ -288,7 +289,9 @@ impl PolicyRule {
             ),
             _ => format!("denied by {}", self.explanation()),
         };
-        path_rules(&self.on, &self.except, explanation)
+        let read = |path: &String| PathEntry::read(path, PathList::Rule, None);
+        let entries = Vec::from_iter(self.on.iter().map(read));
+        path_rules(&entries, &self.except, explanation)
     }
 }
 

@@ -1,6 +1,7 @@
 //! `permissions.deny` or `permissions.ask` of Claude Code's settings, in our terms. It only restricts, so it is obeyed without a question.
 
-use crate::patterns::{command_matches, is_path, path_rules};
+use crate::command_pattern::command_matches;
+use crate::path_entry::{PathEntry, PathFlaw, PathList, PathOrigin, path_rules};
 use crate::{AccessKind, Deed};
 use aiex_contract::{EXTERNAL_TOOL_PREFIX, PathRule, TOOL_NAME_CHARS_MAX, wildcard_matches};
 use aiex_tool_calls::{
@@ -56,10 +57,24 @@ struct DeniedCall {
     explanation: String,
 }
 
+/// What became of an entry that was added to a list.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EntryOutcome {
+    Obeyed,
+    /// Its path is obeyed as it is written, which is probably not what was meant.
+    Doubtful(PathFlaw),
+    Unsupported,
+}
+
 impl DenyList {
-    /// Adds an entry such as `Read(./.env)`; false when it cannot be obeyed. `place` makes a path relative to the project.
-    pub fn add(&mut self, entry: &str, source: &str, place: impl Fn(&str) -> Vec<String>) -> bool {
-        self.add_explained(entry, format!("denied by {entry} in {source}"), place)
+    /// Adds an entry such as `Read(./.env)`. Without an origin, its path is relative to the project.
+    pub fn add(
+        &mut self,
+        entry: &str,
+        source: &str,
+        origin: Option<&PathOrigin<'_>>,
+    ) -> EntryOutcome {
+        self.add_explained(entry, format!("denied by {entry} in {source}"), origin)
     }
 
     /// The same for an entry of `permissions.ask`. A tool without a path names calls, and no files.
@@ -67,11 +82,11 @@ impl DenyList {
         &mut self,
         entry: &str,
         source: &str,
-        place: impl Fn(&str) -> Vec<String>,
-    ) -> bool {
+        origin: Option<&PathOrigin<'_>>,
+    ) -> EntryOutcome {
         let explanation = format!("{entry} is under permissions.ask in {source}");
         if !["Read", "Edit", "Write"].contains(&entry) {
-            return self.add_explained(entry, explanation, place);
+            return self.add_explained(entry, explanation, origin);
         }
         let tools = if entry == "Read" {
             &["Read"][..]
@@ -83,7 +98,7 @@ impl DenyList {
             command: None,
             explanation: explanation.clone(),
         }));
-        true
+        EntryOutcome::Obeyed
     }
 
     /// Entries and hooks name an MCP server as its settings do; here it may have a shorter or plainer name.
@@ -130,12 +145,13 @@ impl DenyList {
         &mut self,
         entry: &str,
         explanation: String,
-        place: impl Fn(&str) -> Vec<String>,
-    ) -> bool {
+        origin: Option<&PathOrigin<'_>>,
+    ) -> EntryOutcome {
         let (tool, given) = entry
             .strip_suffix(')')
             .and_then(|it| it.split_once('('))
             .unwrap_or((entry, "*"));
+        let tool = tool.trim_end();
         let mut deny = |tool: &str, command| {
             self.calls.push(DeniedCall {
                 tool: tool.to_owned(),
@@ -145,16 +161,23 @@ impl DenyList {
         };
         match (tool, given) {
             ("Read" | "Edit" | "Write" | "MultiEdit", path) => {
-                let paths = place(path);
-                if paths.is_empty() || !paths.iter().all(|it| is_path(it)) {
-                    return false;
+                let path = PathEntry::read(path, PathList::Rule, origin);
+                let flaw = path.flaw();
+                if flaw == Some(PathFlaw::Empty) {
+                    return EntryOutcome::Unsupported;
                 }
+
                 let list = if tool == "Read" {
                     &mut self.unreadable
                 } else {
                     &mut self.unwritable
                 };
-                list.extend(path_rules(&paths, &[], explanation));
+                list.extend(path_rules(&[path], &[], explanation));
+
+                // The same list also guards other places from Claude Code, so an entry about one of them is no mistake.
+                if let Some(flaw) = flaw.filter(|flaw| *flaw != PathFlaw::Outside) {
+                    return EntryOutcome::Doubtful(flaw);
+                }
             }
             (server, "*") if server.starts_with(EXTERNAL_TOOL_PREFIX) => {
                 let server = plain_name(server);
@@ -176,9 +199,9 @@ impl DenyList {
             ("WebFetch", given) if let Some(domain) = given.strip_prefix("domain:") => {
                 deny(tool, Some(format!("curl *://{domain}*")));
             }
-            _ => return false,
+            _ => return EntryOutcome::Unsupported,
         }
-        true
+        EntryOutcome::Obeyed
     }
 
     /// True when it names this input of a hook. The tool has Claude Code's name, and the file is relative to the project.
@@ -248,7 +271,7 @@ mod tests {
             (&long_tool, "mcp__db__x", false),
         ] {
             let mut list = DenyList::default();
-            assert!(list.add(entry, "a file", |_| Vec::new()));
+            assert_eq!(list.add(entry, "a file", None), EntryOutcome::Obeyed);
             list.add_server("production", "production-database");
             list.add_server("my-db", "my.db");
             assert_eq!(list.refusal(tool, "{}").is_some(), is_denied, "{entry}");
@@ -260,7 +283,10 @@ mod tests {
         let whole = format!("mcp__db__{}_drop", "x".repeat(70));
         let cut = &whole[..TOOL_NAME_CHARS_MAX];
         let mut list = DenyList::default();
-        assert!(list.add("mcp__db__*_drop", "a file", |_| Vec::new()));
+        assert_eq!(
+            list.add("mcp__db__*_drop", "a file", None),
+            EntryOutcome::Obeyed
+        );
         list.add_cut_tool(cut, &whole);
         assert!(list.refusal(cut, "{}").is_some());
         assert_eq!(list.claude_tool_name(cut), whole);
@@ -310,7 +336,7 @@ mod tests {
             ("mcp__mail", "mcp__mailbox__send", "{}", false),
         ] {
             let mut list = DenyList::default();
-            assert!(list.add(entry, "a file", |_| Vec::new()));
+            assert_eq!(list.add(entry, "a file", None), EntryOutcome::Obeyed);
             assert_eq!(
                 list.refusal(tool, arguments).is_some(),
                 is_denied,

@@ -5,11 +5,13 @@
 //! keeps, so a new policy can be tried on what happened.
 
 mod approval;
+mod command_pattern;
 mod decide;
 mod deed;
 mod deny_list;
 mod needs;
-mod patterns;
+mod path_entry;
+mod policy_paths;
 mod review;
 mod rules;
 mod schedule;
@@ -19,6 +21,7 @@ mod tests;
 pub use approval::{ApprovalSetting, Approvals, check_approver, refusal_of_terms};
 pub use decide::{AccessRequest, PolicyDecision, Ruling, project_matches};
 pub use deed::{Deed, Risk};
-pub use deny_list::DenyList;
+pub use deny_list::{DenyList, EntryOutcome};
+pub use path_entry::{PathEntry, PathFlaw, PathList, PathOrigin};
 pub use review::RuleChanges;
 pub use rules::{AccessKind, Error, POLICY_BYTES_MAX, TeamPolicy};

@@ -1,5 +1,6 @@
 //! What whoever sets a policy should be told about it.
 
+use crate::policy_paths;
 use crate::rules::{AccessKind, PolicyRule, TeamPolicy};
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -67,19 +68,9 @@ impl TeamPolicy {
 
     /// Warnings about paths that are valid, but hardly meant.
     pub fn doubts(&self) -> Vec<String> {
-        const OUTSIDE: [&str; 6] = ["~", "$", "/etc/", "/home/", "/root/", "/Users/"];
         let doubt = |rule: &PolicyRule, path: &str| {
-            let reason = if path.starts_with('!') {
-                "exceptions belong in `except`"
-            } else if OUTSIDE.iter().any(|it| path.starts_with(it)) {
-                "rules cover only the project's own files"
-            } else {
-                return None;
-            };
-            Some(format!(
-                "rule {:?}: {path:?} is read as a file name in the project; {reason}",
-                rule.name
-            ))
+            let reason = policy_paths::doubt(path)?;
+            Some(format!("rule {:?}: {path:?} {reason}", rule.name))
         };
         self.rules
             .iter()

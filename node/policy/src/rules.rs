@@ -2,7 +2,7 @@
 
 use crate::approval::{ApprovalSetting, check_approver};
 use crate::deed::Risk;
-use crate::patterns::{is_new_syntax, is_path};
+use crate::policy_paths::{self, is_new_syntax};
 use crate::schedule::{Hours, UtcOffset, Weekday};
 use serde::{Deserialize, Serialize};
 
@@ -251,10 +251,7 @@ impl PolicyRule {
                 "a risk is `migration`, `deletion`, `network`, `command` or `edit`",
             ),
             Connect => (is_host, "`connect` takes HOST, HOST:PORT or *.DOMAIN"),
-            Read | Write => (
-                is_path,
-                "a path is relative to the project, without `..`; its only wildcards are `*`, which also crosses `/`, and up to three `**/`",
-            ),
+            Read | Write => return self.paths().find_map(policy_paths::refusal),
             Grant => (
                 is_grant,
                 "a grant is `service localhost:PORT`, `variable NAME`, `prefix WORDS`, `check COMMAND`, `hook COMMAND`, `host NAME:PORT`, `folder PATH`, `file PATH`, `git`, `hex` or `outside`, with `*` for any text",

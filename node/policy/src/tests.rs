@@ -136,6 +136,11 @@ fn a_rule_that_cannot_work_is_refused() {
         ("role:lead", "role:led", "is not user:NAME"),
         ("*.pem", "*.{pem,key}", "its only wildcard"),
         ("config/prod.exs", "../config", "relative to the project"),
+        (
+            "config/prod.exs",
+            "config//prod.exs",
+            "write it as \"/config/prod.exs\"",
+        ),
         ("*.pem", "key?.pem", "\"key?.pem\" is invalid"),
         ("\"allow\"", "\"deny\"", "used together"),
         ("repo.hex.pm", "https://repo.hex.pm", "takes HOST"),

@@ -179,6 +179,15 @@ pub fn is_fetched_or_built(directory: &Path, is_at_top: bool) -> bool {
 
 /// Walks what belongs to the project at `root`, through no symbolic link.
 pub fn walker(root: &Path) -> WalkBuilder {
+    walker_without(root, |_| false)
+}
+
+/// Walks like [`walker`], but stays out of the directories that `is_skipped` accepts. It gets their paths below `root`.
+pub fn walker_without(
+    root: &Path,
+    is_skipped: impl Fn(&Path) -> bool + Send + Sync + 'static,
+) -> WalkBuilder {
+    let top = root.to_owned();
     let entered = Mutex::new(HashMap::from([(root.to_owned(), Directory::top(root))]));
     let mut walk = WalkBuilder::new(root);
     walk.standard_filters(false).filter_entry(move |entry| {
@@ -188,6 +197,9 @@ pub fn walker(root: &Path) -> WalkBuilder {
         };
         if !entry.file_type().is_some_and(|kind| kind.is_dir()) {
             return above.has_file(entry.file_name());
+        }
+        if entry.path().strip_prefix(&top).is_ok_and(&is_skipped) {
+            return false;
         }
         let Some(directory) = above.enter(entry.file_name()) else {
             return false;

@@ -10,6 +10,6 @@ mod repository;
 #[cfg(test)]
 mod tests;
 
-pub use directory::{Directory, is_fetched_or_built, walker};
+pub use directory::{Directory, is_fetched_or_built, walker, walker_without};
 pub use installed_git::{GitSetting, IgnoreSettings, InstalledGit};
 pub use repository::Head;

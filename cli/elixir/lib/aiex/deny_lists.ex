@@ -1,31 +1,52 @@
 defmodule Aiex.DenyLists do
   @moduledoc false
-  # The `Read` entries in Claude Code's settings: files that `Aiex.Sources` must not upload.
+  # The `Read` entries of Claude Code's deny and ask lists: files that `Aiex.Sources` must not upload.
 
-  alias Aiex.{Error, JSON}
+  alias Aiex.{Error, JSON, PathEntry}
 
   @settings [".claude/settings.json", ".claude/settings.local.json"]
+  # What a company's administrators set for everyone on the machine.
+  @managed [
+    "/etc/claude-code/managed-settings.json",
+    "/Library/Application Support/ClaudeCode/managed-settings.json"
+  ]
 
-  @doc "Patterns of absolute paths, from the home directory and from the project up to its repository's top."
+  @doc """
+  Returns patterns of absolute paths, from the settings of the machine, of the home directory, and of the project up to its
+  repository's top. Warns of entries that cannot match.
+  """
   @spec read(Path.t(), Path.t() | nil) :: {:ok, [Regex.t()]} | {:error, Error.t()}
   def read(root, home) do
-    files =
-      for directory <- List.wrap(home) ++ up_to_repository(root),
-          name <- @settings,
-          file = Path.join(directory, name),
-          File.exists?(file),
-          do: {directory, file}
-
-    Enum.reduce_while(files, {:ok, []}, fn {directory, file}, {:ok, found} ->
+    Enum.reduce_while(files(root, home), {:ok, []}, fn {directory, file}, {:ok, found} ->
       case denied(file) do
         {:ok, paths} ->
-          globs = Enum.flat_map(paths, &absolute(&1, Enum.uniq([directory, root]), home))
-          {:cont, {:ok, found ++ Enum.map(globs, &pattern/1)}}
+          origin = %{root: root, directory: directory, home: home}
+          Enum.each(paths, &warn_of_flaw(&1, file))
+          {:cont, {:ok, found ++ Enum.flat_map(paths, &PathEntry.patterns(&1, origin))}}
 
         :error ->
           {:halt, {:error, unreadable(file)}}
       end
     end)
+  end
+
+  # Each file comes with the folder that its paths start from. For those outside of the repository that is the project.
+  defp files(root, home) do
+    personal = for directory <- List.wrap(home), name <- @settings, do: Path.join(directory, name)
+
+    own =
+      for directory <- up_to_repository(root),
+          name <- @settings,
+          do: {directory, Path.join(directory, name)}
+
+    (own ++ Enum.map(@managed ++ personal, &{root, &1}))
+    |> Enum.uniq_by(fn {_directory, file} -> file end)
+    |> Enum.filter(fn {_directory, file} -> File.exists?(file) end)
+  end
+
+  defp warn_of_flaw(path, file) do
+    if flaw = PathEntry.flaw(path),
+      do: IO.puts(:stderr, "warning: #{file}: check the entry Read(#{path}): #{flaw}")
   end
 
   defp up_to_repository(root) do
@@ -41,7 +62,7 @@ defmodule Aiex.DenyLists do
     with {:ok, text} <- File.read(file),
          text = String.replace_prefix(text, "\uFEFF", ""),
          {{:ok, settings}, _} <- {JSON.decode(text), text} do
-      {:ok, Enum.flat_map(entries(settings), &path/1)}
+      {:ok, paths(settings)}
     else
       # UTF-16 has a zero byte beside each letter
       {:error, text} when is_binary(text) ->
@@ -52,37 +73,20 @@ defmodule Aiex.DenyLists do
     end
   end
 
-  defp entries(%{"permissions" => %{"deny" => denied}}),
-    do: for(entry <- List.wrap(denied), is_binary(entry), do: String.trim(entry))
-
-  defp entries(_settings), do: []
-
-  defp path("Read"), do: ["*"]
-  defp path("Read(" <> rest), do: [String.replace_suffix(rest, ")", "")]
-  defp path(_entry), do: []
-
-  defp absolute("//" <> path, _bases, _home), do: ["/" <> path]
-  defp absolute("~/" <> path, _bases, home) when home != nil, do: [Path.join(home, path)]
-
-  # A name without a directory counts at any depth.
-  defp absolute(path, bases, _home) do
-    has_directory? = String.contains?(String.trim_trailing(path, "/"), "/")
-    below = if has_directory?, do: path, else: "**/" <> path
-    as_typed = if String.starts_with?(path, "/"), do: [path], else: []
-    as_typed ++ for(base <- bases, do: Path.expand(Path.join(base, below)))
+  # Nobody can be asked here, so a file on the ask list stays, too. A bare `Read` in that list is about calls, not files.
+  defp paths(%{"permissions" => %{} = permissions}) do
+    for list <- ["deny", "ask"],
+        entry when is_binary(entry) <- List.wrap(permissions[list]),
+        path <- path(list, String.trim(entry)),
+        do: path
   end
 
-  # `*` also crosses `/`, and a directory stands for all that is in it.
-  defp pattern(glob) do
-    source =
-      glob
-      |> String.trim_trailing("/")
-      |> Regex.escape()
-      |> String.replace("\\*\\*/", "(?:.*/)?")
-      |> String.replace(["\\*\\*", "\\*"], ".*")
+  defp paths(_settings), do: []
 
-    Regex.compile!("^#{source}(?:$|/)", "is")
-  end
+  defp path("deny", "Read"), do: ["*"]
+
+  defp path(_list, entry),
+    do: Regex.run(~r/\ARead\s*\((.*?)\)?\z/s, entry, capture: :all_but_first) || []
 
   defp unreadable(file) do
     %Error{

@@ -3,7 +3,7 @@ defmodule Aiex.Sources do
   Collects a project's sources for `Aiex.Http` to upload.
 
   Like the executable, it reads Elixir files, templates, `AGENTS.md` and `CLAUDE.md`. It skips ignored files, dependencies,
-  build output, symlinks, and what Claude Code's deny lists forbid reading.
+  build output, symlinks, and what Claude Code's deny and ask lists name.
   """
 
   alias Aiex.{DenyLists, Error}
@@ -25,8 +25,7 @@ defmodule Aiex.Sources do
     with :ok <- check_settings(root),
          {:ok, denied} <- DenyLists.read(root, System.user_home()),
          {:ok, paths} <- paths(root),
-         paths =
-           Enum.reject(paths, fn path -> Enum.any?(denied, &(Path.join(root, path) =~ &1)) end),
+         paths = Enum.reject(paths, &denied?(Path.join(root, &1), denied)),
          files = for(path <- paths, text = text(root, path), into: %{}, do: {path, text}),
          :ok <- check_size(files) do
       {:ok, %{project: project(root), files: files}}
@@ -45,6 +44,9 @@ defmodule Aiex.Sources do
       typed
     end
   end
+
+  # A name that is not UTF-8 can be neither matched nor sent.
+  defp denied?(path, patterns), do: not String.valid?(path) or Enum.any?(patterns, &(path =~ &1))
 
   # An application of an umbrella belongs to its umbrella.
   defp root(directory) do
@@ -70,7 +72,8 @@ defmodule Aiex.Sources do
 
     case File.read(file) do
       {:ok, text} ->
-        if text =~ ~r/^\s*exclude\s*=/m do
+        # The key may be quoted or follow a byte-order mark, and UTF-16 has a zero byte beside each letter.
+        if String.replace(text, <<0>>, "") =~ ~r/^[^#\w\n]*exclude["']?\s*=/m do
           message = "#{file} sets `exclude`, which needs the program aiex; nothing was sent"
 
           {:error,

@@ -100,8 +100,10 @@ defmodule Aiex.SourcesTest do
 
   @tag :tmp_dir
   test "what the project excludes is not guessed", %{write: write, till: till} do
-    write.(".aiex.toml", "exclude = [\"parts/till/**\"]\n")
-    assert {:error, %Error{message: message}} = Sources.read(till)
-    assert message =~ "needs the program aiex"
+    for key <- ["exclude", "\uFEFFexclude", ~s(  "exclude")] do
+      write.(".aiex.toml", "#{key} = [\"parts/till/**\"]\n")
+      assert {:error, %Error{message: message}} = Sources.read(till)
+      assert message =~ "needs the program aiex"
+    end
   end
 end

@@ -1,7 +1,7 @@
 //! One entry of `hooks`. A field that would be ignored makes the whole hook unused, as it would then do something else.
 
 use super::{SetupPlace, entries_of};
-use aiex_policy::DenyList;
+use aiex_policy::{DenyList, EntryOutcome};
 use aiex_tools::{Hook, HookEvent, shell_line};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -33,10 +33,10 @@ pub(super) fn read(
     let script = script(entry).ok_or("its `command` or `args` are not text")?;
     let condition = entry.get("if").map(|rule| {
         let mut list = DenyList::default();
-        let is_known = rule
+        let outcome = rule
             .as_str()
-            .is_some_and(|rule| list.add(rule, "", |pattern| vec![place.in_project(pattern)]));
-        is_known
+            .map(|rule| place.with_origin(|origin| list.add(rule, "", Some(origin))));
+        (outcome == Some(EntryOutcome::Obeyed))
             .then_some(list)
             .ok_or_else(|| format!("`if: {:.100}` is not supported", rule.to_string()))
     });

@@ -77,7 +77,7 @@ fn denied_paths_are_those_of_the_project_below_the_settings() {
         "Read(//**/*.pem)",
         "Read(dump.sql)",
         "Read(~/.ssh/**)",
-        "Read(a[bc])",
+        "Task(review)",
     ];
     std::fs::write(
         top.path().join(SETTINGS[0]),
@@ -104,7 +104,7 @@ fn denied_paths_are_those_of_the_project_below_the_settings() {
         [true, true, true, true, true, false, false]
     );
     assert!(
-        setup.warnings[0].ends_with(": Read(a[bc])")
+        setup.warnings[0].ends_with(": Task(review)")
             && setup
                 .unreadable
                 .as_ref()

@@ -29,7 +29,7 @@ impl Place {
 
     fn walk(&self, exclude: &[&str], known: &Hashes) -> Tree {
         let exclude: Vec<String> = exclude.iter().map(|&glob| glob.to_owned()).collect();
-        let exclude = ExcludedFiles::of_globs(&self.root, &exclude).expect("globs");
+        let exclude = ExcludedFiles::of_globs(&self.root, None, &exclude).expect("globs");
         Tree::walk(&self.root, &exclude, known, LATER_NS).expect("a tree")
     }
 }
@@ -130,7 +130,8 @@ fn large_binary_and_linked_files_are_left_out_with_a_reason() {
 #[test]
 fn a_bad_glob_is_named() {
     let place = project(&[]);
-    let error = ExcludedFiles::of_globs(&place.root, &["a[".to_owned()]).expect_err("no glob");
+    let error =
+        ExcludedFiles::of_globs(&place.root, None, &["a[".to_owned()]).expect_err("no glob");
     assert!(error.to_string().contains("a["), "{error}");
 }
 

@@ -110,7 +110,7 @@ mod tests {
     #[test]
     fn a_condition_names_an_editors_server_as_its_settings_do() {
         let mut condition = DenyList::default();
-        assert!(condition.add("mcp__my_db__drop", "a file", |_| Vec::new()));
+        condition.add("mcp__my_db__drop", "a file", None);
         let hook = Hook {
             event: HookEvent::PreToolUse,
             matcher: String::new(),

@@ -1,7 +1,7 @@
 //! The person's own guards: deny lists, `permissions.ask`, hooks, and the settings of agents.
 
 use aiex_contract::PlannedEffect;
-use aiex_policy::DenyList;
+use aiex_policy::{DenyList, EntryOutcome};
 use aiex_tools::{Attendance, Grant, Hook, HookEvent, Policy, ToolStatus};
 use serde_json::{Value, json};
 
@@ -58,7 +58,10 @@ fn ways_to_read() -> Vec<(&'static str, Value)> {
 fn no_tool_reads_a_denied_file_unasked() {
     for is_asked in [false, true] {
         let (mut policy, mut list) = (attended(), DenyList::default());
-        assert!(list.add("Read(vault/**)", "settings", |path| vec![path.to_owned()]));
+        assert_eq!(
+            list.add("Read(vault/**)", "settings", None),
+            EntryOutcome::Obeyed
+        );
         *(if is_asked {
             &mut policy.ask_list
         } else {
@@ -185,11 +188,8 @@ fn a_guard_gets_the_command_as_it_was_written_and_may_keep_a_log() {
 fn the_ask_list_and_the_settings_of_agents_take_a_yes_of_their_own() {
     let mut policy = attended();
     for entry in ["Bash(rm:*)", "Edit(config/**)"] {
-        assert!(
-            policy
-                .ask_list
-                .add_asked(entry, "settings", |path| vec![path.to_owned()])
-        );
+        let outcome = policy.ask_list.add_asked(entry, "settings", None);
+        assert_eq!(outcome, EntryOutcome::Obeyed);
     }
     let project = Project::bare_with(|_| policy).in_session();
     let write = |path: &str| ("write_file", json!({"path": path, "content": "{}"}));
