@@ -206,8 +206,7 @@ fn a_changed_migration_runs_again_and_the_last_verdict_is_confirmed() -> Result<
     // as in a project of `mix phx.new`
     let aliases = r#"do: [test: ["ecto.create --quiet", "ecto.migrate --quiet", "test"]]"#;
     shop.replace("mix.exs", "do: []", aliases)?;
-    let partition = r#""shop_test#{System.get_env("MIX_TEST_PARTITION")}""#;
-    shop.replace("config/config.exs", "\"shop_test\"", partition)?;
+    shop.replace("config/config.exs", "\"shop_test\"", PARTITIONED)?;
     shop.grant()?;
     shop.check(&ASK, 0, "Written.")?;
     let events = shop.world.events(&shop.world.last_session()?)?;
@@ -255,20 +254,112 @@ fn a_missing_grant_is_told_without_an_error_of_mix() -> Result<()> {
     Ok(())
 }
 
+const VERIFY: [&str; 3] = ["verify", "changes", "test/stock_test.exs"];
+const PARTITIONED: &str = r#""shop_test#{System.get_env("MIX_TEST_PARTITION")}""#;
+
+impl Stocked {
+    /// Where Aiex keeps the numbers of this user's checkouts.
+    fn numbers(&self) -> std::path::PathBuf {
+        self.world.home.path().join("state/aiex/test-databases")
+    }
+
+    /// Gives the checkout the short number 4711, as chance does once in 9,000 times.
+    fn take_number(&self) -> Result<()> {
+        std::fs::create_dir_all(self.numbers())?;
+        let root = self.world.project.canonicalize()?;
+        Ok(std::fs::write(self.numbers().join("4711"), root.as_os_str().as_encoded_bytes())?)
+    }
+
+    /// Returns each database of the project with its id, which a new database of the same name would not have.
+    fn databases(&self) -> Result<Vec<String>> {
+        let all = "select datname || ' ' || oid from pg_database where datname like 'shop%' order by oid";
+        let rows = self.postgres.query("postgres", all)?;
+        Ok(rows.lines().map(str::to_owned).collect())
+    }
+}
+
 #[test]
-fn a_database_whose_name_has_the_checkouts_number_is_not_dropped() -> Result<()> {
+fn users_with_one_short_number_leave_each_others_databases_alone() -> Result<()> {
+    let first = Stocked::new(Vec::new())?;
+    let port = first.postgres.port.to_string();
+    first.take_number()?;
+    first.grant()?;
+    first.check(&VERIFY, 0, "tests ✓")?;
+    // A colleague who still has 0.5.0 has made these.
+    for name in ["shop_test4711", "shop_test_aiex4711"] {
+        let create = format!("create database {name}");
+        first.postgres.query("postgres", &create)?;
+        first.postgres.query(name, "create table items (theirs text)")?;
+    }
+    let before = first.databases()?;
+
+    let mut second = first;
+    second.world = World::scripted_copy("session/database_project", Script::of_steps(Vec::new()))?;
+    second.replace("config/config.exs", "5432", &port)?;
+    second.take_number()?;
+    second.grant()?;
+    second.check(&VERIFY, 0, "tests ✓")?;
+    second.replace("config/config.exs", "\"shop_test\"", PARTITIONED)?;
+    second.check(&VERIFY, 0, "tests ✓")?;
+    // This project needs a number that fits into a port.
+    let port = "import Config\n\n8711 = 4000 + String.to_integer(System.get_env(\"MIX_TEST_PARTITION\"))";
+    second.replace("config/config.exs", "import Config", port)?;
+    second.check(&VERIFY, 0, "tests ✓")?;
+
+    let after = second.databases()?;
+    ensure!(after.starts_with(&before), "{before:?} became {after:?}");
+    ensure!(after.len() == before.len() + 3, "{after:?}");
+    Ok(())
+}
+
+/// Not part of the project: with this module, Aiex can ask who made a database.
+const POSTGREX: &str = r#"defmodule Postgrex do
+  def start_link(options), do: Agent.start_link(fn -> options end)
+
+  def query(connection, sql, [parameter]) do
+    sql = String.replace(sql, "$1", "'#{parameter}'")
+
+    with {:ok, text} <- Ecto.Adapters.Postgres.query(Agent.get(connection, & &1), sql),
+         do: {:ok, %{rows: for(row <- String.split(text), do: [value(row)])}}
+  end
+
+  defp value(text) when text in ["t", "f"], do: text == "t"
+  defp value(text), do: if(text =~ ~r/^-?\d+$/, do: String.to_integer(text), else: text)
+end
+"#;
+
+/// Writes the records that 0.5.0 kept of its databases. That of `shop_test_aiex24711` is a day old.
+const OLD_RECORDS: &str = r#"import Config
+
+for {number, age_s} <- [{4711, 0}, {14711, 0}, {24711, 86_400}] do
+  name = "migrations-#{:erlang.phash2({Shop.Repo, "shop_test_aiex#{number}"})}"
+  record = Path.join(System.fetch_env!("AIEX_SCRIPT_CACHE"), name)
+  File.touch!(record, System.os_time(:second) - age_s)
+end
+"#;
+
+#[test]
+fn a_database_of_the_last_release_is_dropped_if_it_is_still_this_checkouts() -> Result<()> {
     let shop = Stocked::new(Vec::new())?;
+    shop.take_number()?;
     shop.grant()?;
-    let verify = ["verify", "changes", "test/stock_test.exs"];
-    shop.check(&verify, 0, "tests ✓")?;
-    let own = "select right(datname, 4) from pg_database where datname like 'shop_test_aiex%'";
-    let name = format!("shop_test_{}", shop.postgres.query("postgres", own)?);
-    shop.postgres
-        .query("postgres", &format!("create database {name}"))?;
-    shop.postgres.query(&name, "create table seeds ()")?;
-    shop.replace("config/config.exs", "shop_test", &name)?;
-    shop.check(&verify, 0, "tests ✓")?;
-    ensure!(shop.postgres.query(&name, "select count(*) from seeds")? == "0");
+    shop.world.write("ecto_sql/lib/postgrex.ex", POSTGREX)?;
+    shop.replace("config/config.exs", "import Config\n", OLD_RECORDS)?;
+    for sql in [
+        "create role colleague",
+        "create database shop_test_aiex4711",
+        "create database shop_test_aiex14711 owner colleague",
+        "create database shop_test_aiex24711",
+        "create database shop_test_aiex34711",
+    ] {
+        shop.postgres.query("postgres", sql)?;
+    }
+
+    let mut kept = shop.databases()?;
+    kept.retain(|database| !database.starts_with("shop_test_aiex4711 "));
+    shop.check(&VERIFY, 0, "tests ✓")?;
+    let after = shop.databases()?;
+    ensure!(after.starts_with(&kept), "{after:?}");
     Ok(())
 }
 

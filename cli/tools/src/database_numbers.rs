@@ -1,15 +1,21 @@
-//! The number that sets a checkout's test databases apart. It has four digits, as some projects add it to a port.
+//! The numbers that set a checkout's test databases apart from all others on a server.
 //!
-//! So few numbers collide, and a directory that all checkouts share has a file for each one in use, with its checkout's root.
+//! The long number is part of every database's name. Its last twelve digits come from a random secret of this user on
+//! this machine, so a database with that name can only be this checkout's. Its first four digits are the short number,
+//! for projects that add `MIX_TEST_PARTITION` to a port. A directory that the user's checkouts share has the secret, and
+//! a file for each short number in use, with its checkout's root.
 
 use std::{
     ffi::OsStr,
-    fs, io,
+    fs,
+    hash::{BuildHasher as _, RandomState},
+    io,
     os::unix::ffi::OsStrExt as _,
     path::{Path, PathBuf},
 };
 
 use crate::{
+    clock::unique_name,
     digest::parts_hash,
     error::{Error, Result},
     lock::Lock,
@@ -17,38 +23,79 @@ use crate::{
 
 const FIRST: u32 = 1_000;
 const COUNT: u32 = 9_000;
+/// `project_vm/outdated_databases.exs` knows this length.
+const RANDOM_DIGITS: u32 = 12;
+const SECRET_FILE: &str = "secret";
+const PARTITION: &str = "MIX_TEST_PARTITION";
 
-/// The number of the checkout at `root`: the one that it has, or else a free one.
+/// The numbers of one checkout.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct DatabaseNumbers {
+    /// No other checkout of this user on this machine has it.
+    pub(crate) short: u32,
+    /// No other checkout has it, whoever owns that and wherever it is.
+    pub(crate) long: u64,
+}
+
+impl DatabaseNumbers {
+    /// Returns the numbers that the checkout at `root` has, and chooses them on the first call.
+    ///
+    /// # Errors
+    /// When the directory cannot be used, or every short number belongs to a checkout that still exists.
+    pub(crate) fn of(root: &Path, directory: &Path) -> Result<Self> {
+        let _lock = Lock::wait(&directory.join("lock"))?;
+        Self::choose(root, directory).map_err(|error| {
+            let attempt = format!("numbering the test database in {}", directory.display());
+            Error::io(attempt, error)
+        })
+    }
+
+    fn choose(root: &Path, directory: &Path) -> io::Result<Self> {
+        let hash = parts_hash(&[&secret(directory)?, &root.to_string_lossy()]);
+        let drawn = u64::from_str_radix(&hash[..16], 16).map_err(io::Error::other)?;
+
+        let start = u32::try_from(drawn % u64::from(COUNT)).map_err(io::Error::other)?;
+        let numbers = (start..start + COUNT).map(|place| FIRST + place % COUNT);
+        let short = held_by(root, directory)?.map_or_else(|| claim(root, directory, numbers), Ok)?;
+
+        let shift = 10_u64.pow(RANDOM_DIGITS);
+        let random_part = drawn / u64::from(COUNT) % shift;
+        Ok(Self {
+            short,
+            long: u64::from(short) * shift + random_part,
+        })
+    }
+}
+
+/// True when a configuration file may calculate with `MIX_TEST_PARTITION`, for which the long number would be too large.
 ///
-/// # Errors
-/// When the directory cannot be used, or every number belongs to a checkout that still exists.
-pub(crate) fn number_of(root: &Path, directory: Option<&Path>) -> Result<u32> {
-    let path = root.to_string_lossy();
-    let Some(directory) = directory else {
-        return Ok(FIRST + place_of(&[&path]));
-    };
-    // colleagues may share a database server and have their checkouts at one path, such as `/workspace`
-    let system = rustix::system::uname();
-    let (host, user) = (
-        system.nodename().to_string_lossy(),
-        directory.to_string_lossy(),
-    );
-    let start = place_of(&[&path, &host, &user]);
-    let numbers = (start..start + COUNT).map(|place| FIRST + place % COUNT);
-    let _lock = Lock::wait(&directory.join("lock"))?;
-    let number = held_by(root, directory)
-        .and_then(|held| held.map_or_else(|| claim(root, directory, numbers), Ok));
-    number.map_err(|error| {
-        let attempt = format!("numbering the test database in {}", directory.display());
-        Error::io(attempt, error)
-    })
+/// This is a guess from the text. A wrong yes is safe, because the project's VM then adds the long number to the
+/// databases' names itself.
+pub(crate) fn may_calculate_with_partition(configuration: &str) -> bool {
+    let converts = |text: &str| text.contains("to_integer") || text.contains("Integer.parse");
+    let names_database =
+        |line: &str| (line.contains("database") || line.contains("_test")) && !converts(line);
+
+    let lines = configuration.lines().map(str::trim_start);
+    let mut uses = lines.filter(|line| line.contains(PARTITION) && !line.starts_with('#'));
+    converts(configuration) && !uses.all(names_database)
 }
 
-fn place_of(parts: &[&str]) -> u32 {
-    u32::from_str_radix(&parts_hash(parts)[..7], 16).unwrap_or(0) % COUNT
+fn secret(directory: &Path) -> io::Result<String> {
+    let file = directory.join(SECRET_FILE);
+    match fs::read_to_string(&file) {
+        Ok(secret) if !secret.trim().is_empty() => return Ok(secret),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+        _ => {}
+    }
+
+    // The hasher's keys come from the system's random source.
+    let secret = RandomState::new().hash_one(unique_name()).to_string();
+    aiex_atomic_file::replace_private(&file, secret.as_bytes())?;
+    Ok(secret)
 }
 
-/// A checkout keeps its number when the machine gets another name.
+/// Returns the short number that the checkout was given earlier.
 fn held_by(root: &Path, directory: &Path) -> io::Result<Option<u32>> {
     for entry in fs::read_dir(directory)? {
         let entry = entry?;
@@ -86,20 +133,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn users_with_a_checkout_at_one_path_do_not_all_get_one_number() {
-        let homes = [(); 4].map(|()| tempfile::tempdir().unwrap());
-        let number = |home: &tempfile::TempDir| number_of(Path::new("/shop"), Some(home.path()));
-        let numbers = homes.each_ref().map(|home| number(home).unwrap());
-        assert_ne!(numbers, [numbers[0]; 4]);
-        assert_eq!(numbers, homes.each_ref().map(|home| number(home).unwrap()));
+    fn users_with_one_path_and_one_short_number_get_different_long_ones() {
+        let homes = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let numbers = |home: &tempfile::TempDir| {
+            fs::write(home.path().join("4711"), "/shop").unwrap();
+            DatabaseNumbers::of(Path::new("/shop"), home.path()).unwrap()
+        };
+
+        let [one, other] = homes.each_ref().map(numbers);
+        assert_eq!([one.short, other.short], [4711; 2]);
+        assert_eq!(one.long / 10_u64.pow(RANDOM_DIGITS), 4711);
+        assert_ne!(one.long, other.long);
+        assert_eq!(homes.each_ref().map(numbers), [one, other]);
     }
 
     #[test]
-    fn a_checkout_keeps_the_number_that_it_has() {
-        let directory = tempfile::tempdir().unwrap();
-        fs::write(directory.path().join("4711"), "/shop").unwrap();
-        let number = number_of(Path::new("/shop"), Some(directory.path()));
-        assert_eq!(number.unwrap(), 4711);
+    fn only_a_calculation_needs_the_short_number() {
+        let port = "port: String.to_integer(System.get_env(\"PGPORT\"))";
+        let read = "System.get_env(\"MIX_TEST_PARTITION\")";
+        for (configuration, calculates) in [
+            (format!("# {PARTITION}\ndatabase: \"shop#{{{read}}}\",\n{port}"), false),
+            (format!("part = {read}\ndatabase: \"shop#{{part}}\""), false),
+            (format!("port: 4002 + String.to_integer({read})"), true),
+            (format!("part = {read}\nport: 4002 + String.to_integer(part)"), true),
+        ] {
+            assert_eq!(may_calculate_with_partition(&configuration), calculates, "{configuration}");
+        }
     }
 
     #[test]

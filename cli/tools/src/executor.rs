@@ -46,6 +46,7 @@ use std::{
 use aiex_tool_calls::{Effect, Evaluate, Tool, ToolSpec, effect_of, specs};
 
 use crate::{
+    database_numbers::DatabaseNumbers,
     BackgroundCommands, Cancellation, CodeAnalysis, Grant, SyntaxCheck, ToolCall, ToolOutcome,
     access_log::AccessLog,
     allowed_roots::Workspace,
@@ -157,8 +158,7 @@ pub struct Executor {
     analysis: Option<Arc<dyn CodeAnalysis>>,
     background: BackgroundCommands,
     tunnel: Option<crate::Tunnel>,
-    /// Sets the test databases apart; `None` when tests use the person's own.
-    database_number: Option<u32>,
+    database_numbers: DatabaseNumbers,
 }
 
 impl Executor {
@@ -197,7 +197,7 @@ impl Executor {
             offer: Arc::new(|_| None),
             analysis: None,
             tunnel: None,
-            database_number: database_number(&config)?,
+            database_numbers: database_numbers(&config)?,
             echo: None,
             background: BackgroundCommands::default(),
             memory: Arc::default(),
@@ -466,16 +466,11 @@ fn unreadable(error: aiex_tool_calls::Error) -> ToolOutcome {
     OutcomeBuilder::error(&error.into(), AccessLog::default())
 }
 
-/// `None` where the tests use the person's own database.
-fn database_number(config: &Config) -> Result<Option<u32>> {
-    if config.policy.share_test_database {
-        return Ok(None);
-    }
-    let directory = config.policy.database_numbers.as_deref();
-    if let Some(directory) = directory {
-        create_private(directory)?;
-    }
-    crate::database_numbers::number_of(&config.project_root, directory).map(Some)
+fn database_numbers(config: &Config) -> Result<DatabaseNumbers> {
+    let shared = config.policy.database_numbers.clone();
+    let directory = shared.unwrap_or_else(|| config.state_dir.join("test-databases"));
+    create_private(&directory)?;
+    DatabaseNumbers::of(&config.project_root, &directory)
 }
 
 /// Makes a directory that only its owner can enter.

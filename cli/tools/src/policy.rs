@@ -41,7 +41,7 @@ pub struct Policy {
     pub strict_migrations: bool,
     /// Tests use the person's own test database, not one beside it.
     pub share_test_database: bool,
-    /// Where all checkouts note the numbers of their test databases. Without it, the project's path alone decides.
+    /// Where all checkouts note the numbers of their test databases. Without it, they are noted in the state directory.
     #[serde(skip)]
     pub database_numbers: Option<PathBuf>,
     /// Names a background worker. Its test databases start empty, whatever another one has left.

@@ -36,6 +36,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("project_vm/interface.exs"),
     include_str!("project_vm/kept_tests.exs"),
     include_str!("project_vm/lookups.exs"),
+    include_str!("project_vm/outdated_databases.exs"),
     include_str!("project_vm/process_owners.exs"),
     include_str!("project_vm/recorder.exs"),
     include_str!("project_vm/suite.exs"),

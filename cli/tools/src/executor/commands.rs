@@ -46,7 +46,7 @@ mod trial_vm;
 mod unasked_commands;
 mod verification;
 mod warm_up;
-mod worker_databases;
+mod test_databases;
 mod worktrees;
 
 use std::path::Path;

@@ -17,22 +17,20 @@ defmodule Aiex.ScratchDatabase do
   SELECT setting FROM pg_db_role_setting, unnest(setconfig) setting WHERE setting !~* '^timezone='
   AND setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database())
   """
-  @abandoned """
-  SELECT datname::text FROM pg_database WHERE datname ~ '^#{@prefix}[0-9]+$' AND datname <> current_database()
-  AND datname NOT IN (SELECT '#{@prefix}' || objid FROM pg_locks WHERE locktype = 'advisory' AND classid = #{@lock})
-  """
 
   # The name for the state that these inputs give. A worker leaves nothing on its server.
   def template(owner, inputs) do
-    checkout = :erlang.phash2({owner, File.cwd!()})
+    # Colleagues may have their checkouts at one path, so the path alone does not make it ours.
+    identity = :erlang.md5(:erlang.term_to_binary({owner, File.cwd!(), checkout()}))
+    family = Base.encode16(binary_part(identity, 0, 8), case: :lower)
     state = Base.encode16(:erlang.md5(:erlang.term_to_binary(inputs)), case: :lower)
-    unless System.get_env("AIEX_WORKER"), do: "aiex_template_#{checkout}_#{state}"
+    unless System.get_env("AIEX_WORKER"), do: "aiex_template_#{family}_#{state}"
   end
 
   # Runs `work` with the repo started in a copy of the template. Without one, `dump` is loaded and `prepare` runs first.
   def with_repo(repo, {template, dump, prepare}, work) do
     key = :rand.uniform(2_000_000_000)
-    name = "#{@prefix}#{key}"
+    name = "#{@prefix}#{checkout()}_#{key}"
     # a migration may start any repo
     for {app, it} <- Aiex.TestDatabase.repos(), do: redirect(app, it, name)
     {adapter, config} = {repo.__adapter__(), repo.config()}
@@ -85,9 +83,23 @@ defmodule Aiex.ScratchDatabase do
     if query(repo, "SELECT current_database()::text") != [name],
       do: raise("#{inspect(repo)} sets its database in init/2")
 
-    drop(repo, @abandoned)
+    drop(repo, abandoned())
     work.()
   end
+
+  # Finds the databases of this checkout whose lock nobody holds. Those of 0.5.0 name no checkout,
+  # so for them PostgreSQL must also confirm that they belong to our role.
+  defp abandoned do
+    """
+    SELECT datname::text FROM pg_database WHERE datname <> current_database()
+    AND (datname ~ '^#{@prefix}#{checkout()}_[0-9]+$'
+      OR datname ~ '^#{@prefix}[0-9]+$' AND pg_get_userbyid(datdba) = current_user)
+    AND substring(datname::text from '[0-9]+$') NOT IN
+      (SELECT objid::text FROM pg_locks WHERE locktype = 'advisory' AND classid = #{@lock})
+    """
+  end
+
+  defp checkout, do: System.fetch_env!("AIEX_CHECKOUT")
 
   defp drop(repo, names) do
     for name <- query(repo, names),

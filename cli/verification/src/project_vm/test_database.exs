@@ -2,13 +2,16 @@
 #
 # Generated projects append `MIX_TEST_PARTITION` to the name and create the database in their alias
 # `test`. For the others both are done here, once the configuration is loaded.
+#
+# Each name has the number in `AIEX_TEST_DATABASE`, which no other checkout of any user has. That is
+# why such a database may be used and dropped without asking who made it.
 defmodule Aiex.TestDatabase do
   @moduledoc false
   @compile {:no_warn_undefined, Ecto.Migrator}
 
   @ports %{Ecto.Adapters.Postgres => 5432, Ecto.Adapters.MyXQL => 3306, Ecto.Adapters.Tds => 1433}
   # PostgreSQL cuts names at 63 bytes.
-  @name_length_max 50
+  @name_bytes_max 63
   @connect_ms 2_000
 
   def isolate(task) do
@@ -59,6 +62,7 @@ defmodule Aiex.TestDatabase do
          do: Mix.raise("No database server of the project can be reached from the sandbox")
 
       if own do
+        for {_app, repo} <- answering, do: Aiex.OutdatedDatabases.drop(repo, names[repo], own)
         Enum.each(managed, &set_up(&1, names[&1], task, aliases))
         made = for repo <- managed, do: repo.config()[:database]
 
@@ -99,7 +103,7 @@ defmodule Aiex.TestDatabase do
     with name when is_binary(name) <- repo.config()[:database],
          false <- name == ":memory:" or own?(Path.basename(name), own) do
       if on_server?(repo),
-        do: point(app, repo, "#{String.slice(name, 0, @name_length_max)}_aiex#{own}"),
+        do: point(app, repo, with_suffix(name, "_aiex#{own}")),
         else: point(app, repo, "aiex#{own}.#{Path.basename(name)}")
     end
   end
@@ -107,30 +111,17 @@ defmodule Aiex.TestDatabase do
   defp on_server?(repo),
     do: is_map_key(@ports, repo.__adapter__()) or repo.config()[:hostname] not in [nil, ""]
 
-  # The number may also be in the developer's own name, as in `shop_test_2024`, which must never be dropped.
-  defp own?(name, own) do
-    String.ends_with?(name, "_aiex#{own}") or String.starts_with?(name, "aiex#{own}.") or
-      (name =~ own and not in_variable?(name, own) and not in_configuration?(own))
-  end
+  # A longer name would lose the end of the number on the server.
+  defp own?(name, own), do: name =~ own and byte_size(name) <= @name_bytes_max
 
-  # Only a value that can be the name's source counts: others hold random digits, which differ between runs.
-  defp in_variable?(name, own) do
-    System.get_env()
-    |> Map.drop(~w(MIX_TEST_PARTITION AIEX_TEST_DATABASE))
-    |> Enum.any?(fn {_variable, value} -> value =~ own and (value =~ name or name =~ value) end)
-  end
+  # Two long names may begin alike, so a shortened one ends in a checksum of the whole.
+  defp with_suffix(name, suffix) when byte_size(name) + byte_size(suffix) <= @name_bytes_max,
+    do: name <> suffix
 
-  defp in_configuration?(own) do
-    directory = Path.dirname(Mix.Project.config()[:config_path])
-
-    ["mix.exs", ".env*", Path.join(directory, "**/*.exs")]
-    |> Enum.flat_map(&Path.wildcard(&1, match_dot: true))
-    |> Enum.any?(fn file ->
-      case File.regular?(file) && File.read(file) do
-        {:ok, text} -> text =~ own
-        _ -> false
-      end
-    end)
+  defp with_suffix(name, suffix) do
+    ending = "_#{:erlang.phash2(name)}#{suffix}"
+    ascii = String.replace(name, ~r/[^\x20-\x7E]/, "")
+    String.slice(ascii, 0, @name_bytes_max - byte_size(ending)) <> ending
   end
 
   # Gives a repo another database; one that is a file lies in the build directory.
@@ -174,12 +165,19 @@ defmodule Aiex.TestDatabase do
   end
 
   # A copy of the developer's has what they put there by hand. It cannot be made while that is in use.
-  # A worker's has only what its own migrations make.
+  # A worker's has only what its own migrations make. A name with our partition is not the
+  # developer's, and may be that of a colleague's checkout.
   defp copied?(repo, original) do
     {adapter, config} = storage(repo)
 
     adapter == Ecto.Adapters.Postgres and worker() == nil and original != config[:database] and
+      not partitioned?(original) and
       adapter.storage_up([template: original] ++ config) == :ok
+  end
+
+  defp partitioned?(name) do
+    partition = System.get_env("MIX_TEST_PARTITION", "")
+    byte_size(partition) >= 4 and "#{name}" =~ partition
   end
 
   # The alias can start from nothing, which is better than a migration that is gone or has changed.
@@ -258,9 +256,12 @@ defmodule Aiex.TestDatabase do
   end
 
   defp history(repo) do
-    name = "#{worker()}migrations-#{:erlang.phash2({repo, repo.config()[:database]})}"
+    name = "#{worker()}#{history_name(repo, repo.config()[:database])}"
     Path.join(System.fetch_env!("AIEX_SCRIPT_CACHE"), name)
   end
+
+  # The file that lists the migrations of a database that this checkout has made.
+  def history_name(repo, database), do: "migrations-#{:erlang.phash2({repo, database})}"
 
   defp worker, do: System.get_env("AIEX_WORKER")
 

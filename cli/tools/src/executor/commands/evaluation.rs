@@ -19,7 +19,7 @@ use super::{
     super::Executor,
     mix::{MixAnswer, MixRequest, ProjectVm, ended},
     project_copy::{Copy, CopyPurpose, EVALUATIONS, LEFT_OUT},
-    sandbox_job_builder::DATABASE_VARIABLES,
+    test_databases::DATABASE_VARIABLES,
     verification::COMPILE_LIMIT,
 };
 use crate::{

@@ -23,9 +23,6 @@ use aiex_verification::obstacles::{GrantStanding, HostMachine};
 /// Not searched for protected entries: build output that commands own.
 const UNSEARCHED: &[&str] = &["_build", "node_modules", ".git"];
 
-/// Both have the number that sets a test database apart.
-pub(super) const DATABASE_VARIABLES: [&str; 2] = ["MIX_TEST_PARTITION", "AIEX_TEST_DATABASE"];
-
 /// What to start.
 pub(super) struct Start<'s> {
     /// The Mix project it is for, or the workspace itself; has a build directory of its own.
@@ -125,6 +122,7 @@ impl Executor {
         // A state directory in the project was covered by it.
         mounts.push(Mount::same(self.sandbox().home(), Access::Write));
         let mut env = self.variables(start.environment, &build);
+        env.extend(self.database_variables(start.project));
         env.extend(
             self.chosen_dependencies(start.project)
                 .map(|it| ("MIX_DEPS_PATH".to_owned(), shown(&it))),
@@ -210,9 +208,6 @@ impl Executor {
                 .as_ref()
                 .map(|_| ("AIEX_WORKTREE", "1".to_owned())),
         );
-        if let Some(number) = self.database_number {
-            set.extend(DATABASE_VARIABLES.map(|name| (name, number.to_string())));
-        }
         variables.extend(
             set.into_iter()
                 .map(|(name, value)| (name.to_owned(), value)),

@@ -1,9 +1,11 @@
-//! The end of the test databases of a worker or a worktree.
+//! Tells a job which test databases are this checkout's, and drops those of a worker or a worktree at its end.
 
 use std::{fs, path::Path, time::Duration};
 
 use super::{super::Executor, sandbox_job_builder::Start};
 use crate::{
+    build_seed::names,
+    database_numbers::may_calculate_with_partition,
     error::{Error, Result},
     path::WorkspacePath,
     sandbox::{Access, Mount},
@@ -11,8 +13,42 @@ use crate::{
 
 const SCRIPT: &str = aiex_verification::project_vm::DROP_DATABASES;
 const TIME_LIMIT: Duration = Duration::from_secs(20);
+/// The number that the project sees, and the number that the names of its test databases must have.
+pub(super) const DATABASE_VARIABLES: [&str; 2] = ["MIX_TEST_PARTITION", "AIEX_TEST_DATABASE"];
+/// Names the databases of rehearsals, also when tests use the person's own database.
+const CHECKOUT_VARIABLE: &str = "AIEX_CHECKOUT";
 
 impl Executor {
+    /// Returns the variables that give a job in this Mix project databases of its own.
+    pub(super) fn database_variables(&self, project: &WorkspacePath) -> Vec<(String, String)> {
+        let long = self.database_numbers.long.to_string();
+        let mut variables = vec![(CHECKOUT_VARIABLE.to_owned(), long.clone())];
+        if self.config.policy.share_test_database {
+            return variables;
+        }
+
+        // With the long number, the project itself derives our names, also in commands that run without our scripts.
+        let partition = if self.needs_short_partition(project) {
+            self.database_numbers.short.to_string()
+        } else {
+            long.clone()
+        };
+        let names = DATABASE_VARIABLES.map(str::to_owned);
+        variables.extend(names.into_iter().zip([partition, long]));
+        variables
+    }
+
+    fn needs_short_partition(&self, project: &WorkspacePath) -> bool {
+        let folder = self.owner(project).child("config");
+        let scripts = names(&self.config.project_root.join(folder.as_str()));
+        let scripts = scripts.iter().filter(|name| Path::new(name).extension() == Some("exs".as_ref()));
+
+        scripts
+            .map(|name| folder.child(name))
+            .chain([project.child("test").child("test_helper.exs")])
+            .any(|file| may_calculate_with_partition(&self.text_or_empty(file.as_str())))
+    }
+
     /// Drops the databases that were made under [`crate::Policy::worker`]. No other executor may still use them.
     ///
     /// # Errors
