@@ -1,5 +1,6 @@
 //! Renames: what changes, what is refused, what stays byte for byte.
 
+mod ash;
 mod brought_names;
 mod callee_at_position;
 mod code_motion;

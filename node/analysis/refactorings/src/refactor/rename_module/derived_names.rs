@@ -1,8 +1,9 @@
-//! What Ecto and Phoenix derive from the name of a module: folders, columns, parameters, helpers, views.
+//! What Ecto, Phoenix and Ash derive from the name of a module: folders, columns, parameters, helpers, views.
 //!
 //! Databases, browsers and dashboards know the derived names, so they stay: the old default is written out as an option.
 //! Where that cannot be done the rename is refused, and the hint names the option.
 
+mod ash;
 mod associations;
 mod default_views;
 mod form_sites;
@@ -58,6 +59,7 @@ pub(super) fn keep(
             old,
             new,
         };
+        ash::keep(renamed, &mut kept)?;
         repo::keep(renamed, &mut kept)?;
         associations::keep(renamed, &mut kept)?;
         forms::keep(renamed, &mut kept)?;

@@ -9,7 +9,7 @@ use aiex_syntax::source_provider::SourceText;
 use aiex_syntax::{argument_nodes, call_name, do_block, slice, walk};
 use tree_sitter::Node;
 
-/// What follows the module's name in theirs: `Helpers` of a router, `Note` of `embeds_one :note, Note do`.
+/// What follows the module's name in theirs: `Helpers` of a router, `Version` of a paper trail, `Note` of `embeds_one :note, Note do`.
 pub(super) fn below(
     graph: &CodeGraph,
     sources: &dyn SourceText,
@@ -21,6 +21,13 @@ pub(super) fn below(
     let mut found = Vec::new();
     if is_router(module) && graph.module(&format!("{name}.Helpers")).is_none() {
         found.push("Helpers".to_owned());
+    }
+    let has_versions = graph
+        .uses_of(name)
+        .iter()
+        .any(|used| used.options.contains("AshPaperTrail.Resource"));
+    if has_versions && graph.module(&format!("{name}.Version")).is_none() {
+        found.push("Version".to_owned());
     }
     let text = text_of(sources, &file.path)?;
     if !text.contains("embeds_") {

@@ -236,12 +236,10 @@ fn the_helpers_of_a_router_go_with_it() {
 
 #[test]
 fn names_that_are_stored_outside_the_code_are_told() {
-    for (used, says) in [
-        ("Oban.Worker", "jobs in the database"),
-        ("Ash.Resource", "destination_attribute"),
-    ] {
-        let text = format!("defmodule «Mail→Post» do\n  use {used}\nend\n");
-        let told = told(&check(RENAME, ("Mail", "Post"), &[("lib/j.ex", &text)]));
-        assert!(matches!(&told[..], [it] if it.contains(says)), "{told:?}");
-    }
+    let text = "defmodule «Mail→Post» do\n  use Oban.Worker\nend\n";
+    let told = told(&check(RENAME, ("Mail", "Post"), &[("lib/j.ex", text)]));
+    assert!(
+        matches!(&told[..], [it] if it.contains("jobs in the database")),
+        "{told:?}"
+    );
 }

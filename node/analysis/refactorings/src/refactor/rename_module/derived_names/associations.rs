@@ -24,7 +24,8 @@ enum Keys {
 }
 
 pub(super) fn keep(renamed: Renamed<'_>, kept: &mut Kept) -> Result<(), Error> {
-    if renamed.lost_word().is_none() {
+    // Ash has relationships of the same names, with other options.
+    if renamed.lost_word().is_none() || super::ash::is_resource(renamed) {
         return Ok(());
     }
     let macros = macros_of(renamed);
@@ -51,7 +52,7 @@ fn keys_of(name: &str) -> Option<Keys> {
 }
 
 /// The definitions whose quoted code may end up in the renamed module.
-fn macros_of<'a>(renamed: Renamed<'a>) -> HashSet<&'a str> {
+pub(super) fn macros_of<'a>(renamed: Renamed<'a>) -> HashSet<&'a str> {
     let graph = renamed.graph;
     let files = graph.module(renamed.old).into_iter().map(|(_, file)| file);
     let called = files.flat_map(|file| file.calls.iter().filter_map(|it| graph.callee(file, it)));
@@ -135,7 +136,7 @@ fn with_default_keys<'t>(root: Node<'t>, text: &str) -> Vec<(Node<'t>, Keys)> {
 }
 
 /// The other schema: `Shop.Tag`, `{"tags", Shop.Tag}`.
-fn related<'n>(
+pub(super) fn related<'n>(
     node: Node<'_>,
     text: &str,
     names: &'n ModuleReferences,

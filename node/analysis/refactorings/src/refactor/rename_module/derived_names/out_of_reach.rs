@@ -11,10 +11,6 @@ pub(super) fn warning(renamed: Renamed<'_>) -> Option<Warning> {
         format!(
             "jobs in the database store the worker name {old}; update those still queued to the new name"
         )
-    } else if renamed.uses("Ash.Resource") {
-        format!(
-            "Ash derives short_name, and the destination_attribute of has_many and has_one, from the last part of {old}; if that changes, set them explicitly"
-        )
     } else if renamed.uses("Phoenix.View") && !renders_itself() {
         format!("Phoenix.View finds .eex templates in a folder named like {old}; rename that, too")
     } else {

@@ -16,7 +16,7 @@ use aiex_syntax::{argument_nodes, call_name, keyword_value, named_children};
 use tree_sitter::Node;
 
 /// What makes a module a repo.
-const REPOS: [&str; 2] = ["Ecto.Repo", "AshPostgres.Repo"];
+const REPOS: [&str; 3] = ["Ecto.Repo", "AshPostgres.Repo", "AshSqlite.Repo"];
 
 /// An option whose default changes with the name.
 struct Setting {
