@@ -260,19 +260,26 @@ const PARTITIONED: &str = r#""shop_test#{System.get_env("MIX_TEST_PARTITION")}""
 impl Stocked {
     /// Where Aiex keeps the numbers of this user's checkouts.
     fn numbers(&self) -> std::path::PathBuf {
-        self.world.home.path().join("state/aiex/test-databases")
+        self.world
+            .home
+            .path()
+            .join(".local/state/aiex/test-databases")
     }
 
     /// Gives the checkout the short number 4711, as chance does once in 9,000 times.
     fn take_number(&self) -> Result<()> {
         std::fs::create_dir_all(self.numbers())?;
         let root = self.world.project.canonicalize()?;
-        Ok(std::fs::write(self.numbers().join("4711"), root.as_os_str().as_encoded_bytes())?)
+        Ok(std::fs::write(
+            self.numbers().join("4711"),
+            root.as_os_str().as_encoded_bytes(),
+        )?)
     }
 
     /// Returns each database of the project with its id, which a new database of the same name would not have.
     fn databases(&self) -> Result<Vec<String>> {
-        let all = "select datname || ' ' || oid from pg_database where datname like 'shop%' order by oid";
+        let all =
+            "select datname || ' ' || oid from pg_database where datname like 'shop%' order by oid";
         let rows = self.postgres.query("postgres", all)?;
         Ok(rows.lines().map(str::to_owned).collect())
     }
@@ -289,7 +296,9 @@ fn users_with_one_short_number_leave_each_others_databases_alone() -> Result<()>
     for name in ["shop_test4711", "shop_test_aiex4711"] {
         let create = format!("create database {name}");
         first.postgres.query("postgres", &create)?;
-        first.postgres.query(name, "create table items (theirs text)")?;
+        first
+            .postgres
+            .query(name, "create table items (theirs text)")?;
     }
     let before = first.databases()?;
 
@@ -302,7 +311,8 @@ fn users_with_one_short_number_leave_each_others_databases_alone() -> Result<()>
     second.replace("config/config.exs", "\"shop_test\"", PARTITIONED)?;
     second.check(&VERIFY, 0, "tests ✓")?;
     // This project needs a number that fits into a port.
-    let port = "import Config\n\n8711 = 4000 + String.to_integer(System.get_env(\"MIX_TEST_PARTITION\"))";
+    let port =
+        "import Config\n\n8711 = 4000 + String.to_integer(System.get_env(\"MIX_TEST_PARTITION\"))";
     second.replace("config/config.exs", "import Config", port)?;
     second.check(&VERIFY, 0, "tests ✓")?;
 

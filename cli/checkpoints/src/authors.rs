@@ -158,7 +158,12 @@ impl Evidence<'_> {
     }
 
     fn author(&self, change: &PathChange, reported: &BTreeSet<&Path>, ran_command: bool) -> Author {
+        let may_be_from_git = self.git.is_some_and(|report| report.is_doubtful);
         match self.writers {
+            Some(writers) if may_be_from_git && writers.may_have_written(&change.path) => {
+                Author::Unknown
+            }
+            None if may_be_from_git => Author::Unknown,
             Some(writers) if writers.alone.contains(&change.path) => Author::Aiex,
             Some(writers) if !writers.may_have_written(&change.path) => Author::Others,
             None if reported.contains(&*change.path) => Author::Aiex,

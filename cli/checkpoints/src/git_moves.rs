@@ -25,6 +25,18 @@ pub struct GitReport {
     pub opaque: BTreeSet<PathBuf>,
     /// They differ from `HEAD` afterwards.
     pub dirty: BTreeSet<PathBuf>,
+    /// Git may have brought more than the events say, so no change is known to be the command's.
+    pub is_doubtful: bool,
+}
+
+impl GitReport {
+    /// The report for a command whose changes may all have come from Git.
+    pub fn doubtful() -> Self {
+        Self {
+            is_doubtful: true,
+            ..Self::default()
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -41,6 +53,8 @@ pub enum GitAction {
     Recorded,
     /// All of it was written.
     CheckedOut,
+    /// `HEAD` has moved in an unknown way. It was written where the tree has changed or a commit has recorded a change.
+    Moved,
     /// It was written where the tree has changed.
     Applied,
     /// It was written if the tree has got all of it: `git stash apply` leaves no other trace.
@@ -73,6 +87,8 @@ struct GitReplay<'r> {
     first: Draft,
     last: Draft,
     changed: BTreeSet<PathBuf>,
+    /// The paths of the commits that the events so far have recorded.
+    recorded: BTreeSet<PathBuf>,
 }
 
 impl Checkpoints<'_> {
@@ -91,6 +107,7 @@ impl Checkpoints<'_> {
             .filter(|change| !change.is_of_directory());
         let mut replay = GitReplay {
             changed: files.map(|change| change.path).collect(),
+            recorded: BTreeSet::new(),
             first: Draft::of(&self.objects, before)?,
             last: Draft::of(&self.objects, after)?,
             objects: &mut self.objects,
@@ -188,7 +205,11 @@ impl GitReplay<'_> {
         for event in &self.report.events {
             let before = tree;
             tree = self.after(event, before)?;
-            if event.action == GitAction::Recorded || self.are_equal(before, tree)? {
+            if event.action == GitAction::Recorded {
+                self.recorded.extend(event.patch.keys().cloned());
+                continue;
+            }
+            if self.are_equal(before, tree)? {
                 continue;
             }
             let mut other_side = None;
@@ -229,6 +250,7 @@ impl GitReplay<'_> {
                 GitAction::CheckedOut => {
                     is_changed || last.is_some() || wanted.is_none() || dirty.contains(path)
                 }
+                GitAction::Moved => is_changed || replay.recorded.contains(path),
                 GitAction::Applied | GitAction::MaybeApplied => is_changed,
                 GitAction::Reset | GitAction::Aborted => is_changed && !dirty.contains(path),
             };

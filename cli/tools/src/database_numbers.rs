@@ -56,7 +56,8 @@ impl DatabaseNumbers {
 
         let start = u32::try_from(drawn % u64::from(COUNT)).map_err(io::Error::other)?;
         let numbers = (start..start + COUNT).map(|place| FIRST + place % COUNT);
-        let short = held_by(root, directory)?.map_or_else(|| claim(root, directory, numbers), Ok)?;
+        let short =
+            held_by(root, directory)?.map_or_else(|| claim(root, directory, numbers), Ok)?;
 
         let shift = 10_u64.pow(RANDOM_DIGITS);
         let random_part = drawn / u64::from(COUNT) % shift;
@@ -152,12 +153,22 @@ mod tests {
         let port = "port: String.to_integer(System.get_env(\"PGPORT\"))";
         let read = "System.get_env(\"MIX_TEST_PARTITION\")";
         for (configuration, calculates) in [
-            (format!("# {PARTITION}\ndatabase: \"shop#{{{read}}}\",\n{port}"), false),
+            (
+                format!("# {PARTITION}\ndatabase: \"shop#{{{read}}}\",\n{port}"),
+                false,
+            ),
             (format!("part = {read}\ndatabase: \"shop#{{part}}\""), false),
             (format!("port: 4002 + String.to_integer({read})"), true),
-            (format!("part = {read}\nport: 4002 + String.to_integer(part)"), true),
+            (
+                format!("part = {read}\nport: 4002 + String.to_integer(part)"),
+                true,
+            ),
         ] {
-            assert_eq!(may_calculate_with_partition(&configuration), calculates, "{configuration}");
+            assert_eq!(
+                may_calculate_with_partition(&configuration),
+                calculates,
+                "{configuration}"
+            );
         }
     }
 

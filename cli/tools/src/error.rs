@@ -71,8 +71,6 @@ pub enum Error {
     NoRepository,
     #[error("Git is older than 2.31")]
     GitTooOld,
-    #[error("HEAD has moved, and Git's reflog is off (core.logAllRefUpdates)")]
-    NoReflog,
     #[error("Git failed: {said}")]
     Git { said: String },
     /// The code graph cannot answer, or refuses a refactoring.
@@ -198,7 +196,6 @@ impl Error {
             }
             Self::NoRepository => "continue without Git, or run `git init` in a terminal",
             Self::GitTooOld => "upgrade Git; until then use run_command, which asks first",
-            Self::NoReflog => "run `git config core.logAllRefUpdates true` in a terminal",
             Self::Git { .. } => "check the revision and the path; `status` shows the branch",
             Self::Analysis { .. } => "if you meant other code, find its name with search_text",
             Self::NoSuchModule { .. } => {

@@ -46,12 +46,12 @@ use std::{
 use aiex_tool_calls::{Effect, Evaluate, Tool, ToolSpec, effect_of, specs};
 
 use crate::{
-    database_numbers::DatabaseNumbers,
     BackgroundCommands, Cancellation, CodeAnalysis, Grant, SyntaxCheck, ToolCall, ToolOutcome,
     access_log::AccessLog,
     allowed_roots::Workspace,
     compiled_modules::ReadFiles,
     content_store::Contents,
+    database_numbers::DatabaseNumbers,
     error::{Error, Result},
     file_rules::FileRules,
     ledger::{CallKey, CallRecord, Intent, Ledger},

@@ -1,27 +1,44 @@
 //! What Git did between two of its states, as `executor/commands/git_state.sh` prints them. Runs nothing.
 
+mod commits;
+mod head_moves;
+mod route;
+
+pub(crate) use commits::Commits;
+
 use aiex_checkpoints::{GitAction, GitEvent};
 use serde::{Deserialize, Serialize};
+
+use head_moves::HeadMoves;
 
 /// In the place of a revision.
 const INDEX: &str = "index";
 const EMPTY_TREE: &str = "empty";
-/// So many equal entries mark the place of an earlier reflog in a later one.
-const OVERLAP: usize = 20;
 
 /// From and to.
 pub(crate) type Revisions = [String; 2];
 
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct GitState {
     head: String,
+    /// `None` when `HEAD` is detached.
+    branch: Option<String>,
     /// Of a merge, rebase or cherry-pick that has stopped: its kind and its commit.
     pending: Option<(String, String)>,
-    /// The newest first, in both.
+    /// The base of a rebase that has stopped.
+    onto: Option<String>,
+    /// The newest first, in both. The reflog may be off.
     reflog: Vec<ReflogEntry>,
     stashes: Vec<ReflogEntry>,
-    /// Commits of the work itself, made in another worktree. Merging them brings nothing of others.
-    own: Vec<String>,
+    /// The commits of the local branches, the newest first.
+    branches: Vec<String>,
+    /// Those of the branches that no worktree has checked out.
+    idle_branches: Vec<String>,
+    /// These commits and their ancestors were there when the work began.
+    known: Vec<String>,
+    /// When the work began, by the clock that Git uses.
+    pub(crate) began_unix_s: i64,
 }
 
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,7 +48,14 @@ struct ReflogEntry {
     time: String,
     /// What stands before the colon, such as `rebase (pick)`. Git does not translate it.
     action: String,
-    is_fast_forward: bool,
+}
+
+/// What Git did between two states.
+#[derive(Debug)]
+pub(crate) struct GitChanges {
+    pub(crate) events: Vec<GitEvent<Revisions>>,
+    /// A commit counts as work only because nothing shows that it is not.
+    pub(crate) is_doubtful: bool,
 }
 
 impl GitState {
@@ -40,7 +64,16 @@ impl GitState {
         for line in lines.lines() {
             match Vec::from_iter(line.splitn(5, '\t'))[..] {
                 ["head", commit] => commit.clone_into(&mut state.head),
-                ["own", commit] => state.own.push(commit.to_owned()),
+                ["on", branch] => state.branch = Some(branch.to_owned()),
+                ["onto", commit] => state.onto = Some(commit.to_owned()),
+                ["known", commit] => state.known.push(commit.to_owned()),
+                ["time", unix_s] => state.began_unix_s = unix_s.parse().unwrap_or(0),
+                ["branch", commit, worktree] => {
+                    state.branches.push(commit.to_owned());
+                    if worktree.is_empty() {
+                        state.idle_branches.push(commit.to_owned());
+                    }
+                }
                 ["pending", kind, commit] => {
                     state.pending = Some((kind.to_owned(), commit.to_owned()));
                 }
@@ -55,24 +88,57 @@ impl GitState {
                         parents: parents.split_whitespace().map(str::to_owned).collect(),
                         time: time.to_owned(),
                         action: message.split(": ").next().unwrap_or_default().to_owned(),
-                        is_fast_forward: message.contains(": Fast-forward"),
                     });
                 }
                 _ => {}
             }
         }
+
+        // Only the reflog may still lead to a commit that was reset away.
+        let earlier = state
+            .reflog
+            .iter()
+            .filter(|entry| entry.unix_s() <= Some(state.began_unix_s));
         state
+            .known
+            .extend(earlier.map(|entry| entry.commit.clone()));
+        state.known.sort();
+        state.known.dedup();
+        state
+    }
+
+    /// Makes this state a later one of the same work. A commit that the work has made since it began stays new, so it
+    /// also counts when it arrives from another worktree later.
+    pub(crate) fn continue_from(&mut self, earlier: &Self) {
+        // A state of 0.5.0 has neither.
+        if earlier.began_unix_s > 0 {
+            self.known.clone_from(&earlier.known);
+            self.began_unix_s = earlier.began_unix_s;
+        }
+    }
+
+    /// Returns the arguments for `git_commits.sh`, or `None` when `HEAD` has not moved since `before`.
+    pub(crate) fn commits_to_describe(&self, before: &Self) -> Option<Vec<String>> {
+        let stops = route::stops(before, self);
+        if self.head == EMPTY_TREE || stops.iter().all(|stop| stop.commit == before.head) {
+            return None;
+        }
+
+        let passed = stops.iter().map(|stop| stop.commit).chain([&*before.head]);
+        let passed = passed.filter(|commit| *commit != EMPTY_TREE);
+        let known = before.known.iter().map(|commit| format!("^{commit}"));
+        let present = [self.head.clone()].into_iter();
+        Some(
+            present
+                .chain(passed.map(str::to_owned))
+                .chain(known)
+                .collect(),
+        )
     }
 
     /// Goes back to before this time, or to when the worktree was made. Gives `HEAD` then; `None` without a reflog.
     pub(crate) fn rewind_to(&mut self, unix_s: i64) -> Option<&str> {
-        let is_earlier = |entry: &ReflogEntry| {
-            entry
-                .time
-                .trim_matches(|letter: char| !letter.is_ascii_digit())
-                .parse()
-                .is_ok_and(|time: i64| time < unix_s)
-        };
+        let is_earlier = |entry: &ReflogEntry| entry.unix_s().is_some_and(|time| time < unix_s);
         let at = self
             .reflog
             .iter()
@@ -84,25 +150,6 @@ impl GitState {
         Some(&self.head)
     }
 
-    /// True when `HEAD` has moved since, and no entry says how.
-    pub(crate) fn has_unlogged_move(&self, before: &Self) -> bool {
-        let is_logged = self
-            .reflog
-            .first()
-            .is_some_and(|entry| entry.commit == self.head);
-        self.head != before.head && self.head != EMPTY_TREE && !is_logged
-    }
-
-    /// Where the rebase of this entry started from.
-    fn onto(&self, entry: usize) -> Option<&str> {
-        let start = self
-            .reflog
-            .iter()
-            .skip(entry)
-            .find(|entry| entry.action.ends_with("(start)"));
-        start.map(|entry| &*entry.commit)
-    }
-
     fn has_stash(&self, stash: &ReflogEntry) -> bool {
         self.stashes
             .iter()
@@ -110,8 +157,17 @@ impl GitState {
     }
 }
 
+impl ReflogEntry {
+    fn unix_s(&self) -> Option<i64> {
+        let digits = self
+            .time
+            .trim_matches(|letter: char| !letter.is_ascii_digit());
+        digits.parse().ok()
+    }
+}
+
 /// The stash has no place in `HEAD`'s reflog, so pushes are taken to come first, and pops last.
-pub(crate) fn between(before: &GitState, after: &GitState) -> Vec<GitEvent<Revisions>> {
+pub(crate) fn between(before: &GitState, after: &GitState, commits: &Commits) -> GitChanges {
     let mut events = Vec::new();
     for pushed in after
         .stashes
@@ -124,16 +180,17 @@ pub(crate) fn between(before: &GitState, after: &GitState) -> Vec<GitEvent<Revis
             events.push(event(GitAction::CheckedOut, [to, from], None));
         }
     }
-    let moves = moves_of_head(before, after);
+    let moves = HeadMoves::between(before, after, commits);
     let has_ended = before.pending.is_some() && before.pending != after.pending;
     if has_ended
         && moves
+            .events
             .iter()
             .all(|moved| moved.action != GitAction::Recorded)
     {
         events.push(event(GitAction::Aborted, [EMPTY_TREE; 2], None));
     } else {
-        events.extend(moves);
+        events.extend(moves.events);
     }
     if let Some((kind, commit)) = after
         .pending
@@ -142,7 +199,7 @@ pub(crate) fn between(before: &GitState, after: &GitState) -> Vec<GitEvent<Revis
     {
         let side = match kind.as_str() {
             "merge" => Some(commit.as_str()),
-            "rebase" => after.onto(0),
+            "rebase" => after.onto.as_deref(),
             _ => None,
         };
         events.push(event(
@@ -171,66 +228,10 @@ pub(crate) fn between(before: &GitState, after: &GitState) -> Vec<GitEvent<Revis
             events.push(event(action, patch, side.filter(|_| is_merged)));
         }
     }
-    events
-}
-
-fn moves_of_head(before: &GitState, after: &GitState) -> Vec<GitEvent<Revisions>> {
-    let known = &before.reflog[..before.reflog.len().min(OVERLAP)];
-    let is_start = |at: &usize| !known.is_empty() && after.reflog[*at..].starts_with(known);
-    let count = (0..after.reflog.len())
-        .find(is_start)
-        .unwrap_or(after.reflog.len());
-    let mut events: Vec<GitEvent<Revisions>> = Vec::new();
-    let mut from = before.head.as_str();
-    let mut is_rebasing = false;
-    for (at, entry) in after.reflog[..count].iter().enumerate().rev() {
-        let patch = [from, &entry.commit];
-        let command = entry.action.split(' ').next().unwrap_or_default();
-        // else the merge began in the same command, and left no entry of its own
-        let concludes = before.pending.is_some() && events.is_empty();
-        let is_own = match command {
-            "commit" => concludes || entry.action != "commit (merge)",
-            "revert" | "am" => true,
-            "cherry-pick" => after.own.contains(&entry.commit),
-            "merge" => after.own.contains(
-                entry
-                    .parents
-                    .get(1)
-                    .filter(|_| !entry.is_fast_forward)
-                    .unwrap_or(&entry.commit),
-            ),
-            _ => concludes && entry.action.ends_with("(continue)"),
-        };
-        let is_rebase = !is_own && command != "commit" && entry.action.ends_with(')');
-        match (command, events.last_mut()) {
-            _ if is_own => events.push(event(GitAction::Recorded, patch, None)),
-            (_, Some(rebase)) if is_rebase && is_rebasing && !entry.action.ends_with("(start)") => {
-                rebase.patch[1].clone_from(&entry.commit);
-            }
-            _ if is_rebase => events.push(event(
-                GitAction::CheckedOut,
-                patch,
-                after.onto(at).map(|onto| [from, onto]),
-            )),
-            _ if from == entry.commit => {}
-            ("checkout", _) => events.push(event(GitAction::CheckedOut, patch, None)),
-            ("cherry-pick", _) => {
-                events.push(event(GitAction::CheckedOut, patch, Some([from, from])));
-            }
-            ("merge" | "pull" | "commit", _) => {
-                let side = entry.parents.get(1).filter(|_| !entry.is_fast_forward);
-                events.push(event(
-                    GitAction::CheckedOut,
-                    patch,
-                    side.map(|side| [from, side]),
-                ));
-            }
-            _ => events.push(event(GitAction::Reset, patch, None)),
-        }
-        is_rebasing = is_rebase;
-        from = &entry.commit;
+    GitChanges {
+        events,
+        is_doubtful: moves.is_doubtful,
     }
-    events
 }
 
 /// Its untracked files are in a commit of their own.

@@ -3,9 +3,12 @@
 use std::{collections::BTreeSet, path::PathBuf};
 
 use aiex_checkpoints::{
-    Checkpoint, Checkpoints, Config, Error, Evidence, Overwritten, TakeBackScope, WorkStep, named,
+    Checkpoint, Checkpoints, Config, Error, Evidence, GitReport, Overwritten, TakeBackScope,
+    WorkStep, named,
 };
-use aiex_contract::{DURING_COMMAND, FileAccess, IGNORED_KEPT, NO_COPY_KEPT, Need, PlannedEffect};
+use aiex_contract::{
+    BY_COMMAND_ALONE, DURING_COMMAND, FileAccess, IGNORED_KEPT, NO_COPY_KEPT, Need, PlannedEffect,
+};
 use aiex_tool_calls::{Commit, Effect, Evaluate, FetchPage, RunTests, Tool, effect_of, headline};
 
 use super::{Executor, PreparedCall, session_record::SessionRecord};
@@ -212,10 +215,11 @@ impl CheckpointedCall<'_> {
     }
 
     fn of_command(&self, run: impl FnOnce() -> ToolOutcome) -> CheckpointedOutcome {
-        let watch = self
-            .may_write_git()
-            .then(|| self.tools.git().watch())
-            .flatten();
+        let watch = if self.may_write_git() {
+            self.tools.git().watch()
+        } else {
+            Ok(None)
+        };
         let begun = self
             .open()
             .and_then(|mut store| store.begin_command(&self.label(), &self.call.call_id));
@@ -226,15 +230,11 @@ impl CheckpointedCall<'_> {
             .refusal_without(begun.as_ref().err())
             .unwrap_or_else(run);
         let writers = self.tools.take_writers();
-        let git = watch.map_or(Ok(None), |watch| {
-            watch.finish(self.call.arguments.contains("stash"))
+        let git = watch.and_then(|watch| {
+            let may_apply_stash = self.call.arguments.contains("stash");
+            watch.map_or(Ok(None), |watch| watch.finish(may_apply_stash))
         });
-        let git = git.unwrap_or_else(|error| {
-            outcome.output += &format!(
-                "\n[what Git brought in counts as this command's work, also for undo: {error}]\n"
-            );
-            None
-        });
+        let git = admit_doubt(git, &mut outcome);
         let kept = begun.and_then(|begun| {
             let mut store = self.open()?;
             let evidence = Evidence {
@@ -358,4 +358,31 @@ fn record(outcome: &mut ToolOutcome, overwritten: &Overwritten, config: &Config)
                 }
             }));
     }
+}
+
+/// Where Git's part cannot be told from the command's, says so, and takes back the claim that the command made the changes.
+fn admit_doubt(
+    git: crate::error::Result<Option<GitReport>>,
+    outcome: &mut ToolOutcome,
+) -> Option<GitReport> {
+    let (report, reason) = match git {
+        Ok(Some(report)) if report.is_doubtful => (
+            report,
+            "a new commit may have been made here or elsewhere".to_owned(),
+        ),
+        Ok(report) => return report,
+        Err(error) => (GitReport::doubtful(), error.to_string()),
+    };
+
+    for access in &mut outcome.accesses {
+        if access.reason == BY_COMMAND_ALONE {
+            DURING_COMMAND.clone_into(&mut access.reason);
+        }
+    }
+    if !outcome.changes.is_empty() {
+        outcome.output += &format!(
+            "\n[Aiex cannot tell which of these changes Git brought in ({reason}). A verdict checks them all, and undo reverts them only with --also-unknown.]\n"
+        );
+    }
+    Some(report)
 }

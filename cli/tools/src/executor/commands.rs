@@ -41,12 +41,12 @@ mod replaced_dependencies;
 mod sandbox_job_builder;
 mod server;
 mod situation;
+mod test_databases;
 mod tests_run;
 mod trial_vm;
 mod unasked_commands;
 mod verification;
 mod warm_up;
-mod test_databases;
 mod worktrees;
 
 use std::path::Path;

@@ -12,7 +12,12 @@ const REPOSITORY: &str =
 const MERGE: &str = "new/file= theirs=0 | ours=0";
 
 fn shell(project: &Project, script: &str) {
-    let script = format!("ci() {{ git add -A; git commit -qm work; }}; {script}");
+    // Each commit gets a subject of its own. `snapshot` commits as jj does, with words that Git does not use.
+    let script = format!(
+        "ci() {{ git add -A; git commit -qm \"work $(git write-tree)\"; }}
+        snapshot() {{ git add -A; git update-ref -m 'export from jj' HEAD $(git commit-tree -p HEAD -m snap $(git write-tree)); }}
+        {script}"
+    );
     let names = [
         "GIT_AUTHOR_NAME",
         "GIT_AUTHOR_EMAIL",
@@ -33,9 +38,15 @@ fn shell(project: &Project, script: &str) {
 }
 
 /// The trees without the work and the sides of merges, after steps of which those with `person:` are not the session's.
-fn base_after(steps: &str) -> [String; 2] {
+fn base_after(steps: &str, has_reflog: bool) -> [String; 2] {
     let project = Project::bare().in_session();
     shell(&project, REPOSITORY);
+    if !has_reflog {
+        shell(
+            &project,
+            "git config core.logAllRefUpdates false; rm -r .git/logs",
+        );
+    }
     for (number, step) in steps.split(", ").enumerate() {
         if let Some(script) = step.strip_prefix("person:") {
             shell(&project, script);
@@ -77,10 +88,12 @@ fn base_after(steps: &str) -> [String; 2] {
     [base.without_work, base.sides].map(|trees| Vec::from_iter(trees.iter().map(shown)).join(" | "))
 }
 
+/// Every row must hold with a reflog and without one.
 fn check(rows: &[(&str, &str, &str)]) {
-    let wrong = rows.iter().filter_map(|(steps, work, sides)| {
-        let found = base_after(steps);
-        (found != [*work, *sides]).then(|| format!("{steps}: {found:?}\n"))
+    let trials = rows.iter().flat_map(|row| [(row, true), (row, false)]);
+    let wrong = trials.filter_map(|((steps, work, sides), has_reflog)| {
+        let found = base_after(steps, has_reflog);
+        (found != [*work, *sides]).then(|| format!("{steps} (reflog: {has_reflog}): {found:?}\n"))
     });
     assert_eq!(String::from_iter(wrong), "");
 }
@@ -209,27 +222,57 @@ fn a_fork_has_the_work_of_its_origin() {
 }
 
 #[test]
-fn without_a_reflog_a_command_says_that_what_git_brought_counts() {
-    let project = Project::bare().in_session();
-    shell(&project, REPOSITORY);
-    shell(
-        &project,
-        "git config core.logAllRefUpdates false; rm -r .git/logs",
-    );
-    let call = project.call("run_command", &serde_json::json!({}));
-    let run = || {
-        shell(&project, "git switch -q main");
-        ToolOutcome {
-            status: ToolStatus::Ok,
-            output: String::new(),
-            accesses: Vec::new(),
-            changes: Vec::new(),
-            verdict: None,
-        }
-    };
-    let prepared = PreparedCall::of_own_command(Vec::new());
-    let (outcome, _) = project
-        .executor
-        .with_checkpoint(&call, Some(&prepared), run);
-    assert!(outcome.output.contains("reflog is off"), "{outcome:?}");
+fn the_commits_decide_whose_work_it_is() {
+    let pushed = "person: git clone -q . .git/theirs; git remote add origin .git/theirs; cd .git/theirs; echo 2 > theirs; ci";
+    let elsewhere = "git worktree add -q --detach .git/other; cd .git/other; echo 2 > a; ci; made=$(git rev-parse HEAD); cd ../..";
+    check(&[
+        (&format!("{pushed}, git pull -q origin topic"), "", ""),
+        (
+            &format!("{pushed}, git pull -q origin topic; echo 2 > a; ci"),
+            "a=0",
+            "",
+        ),
+        (
+            &format!("{pushed}, echo 2 > a; ci; git pull -q --no-rebase origin topic"),
+            "a=0",
+            "a=0 theirs=0 | a=0",
+        ),
+        ("echo 2 > a; snapshot", "a=0", ""),
+        (
+            "echo 2 > a; snapshot; git switch main, git switch topic",
+            "a=0",
+            "",
+        ),
+        (
+            "echo 2 > a; git add a; GIT_REFLOG_ACTION=pull git commit -qm a",
+            "a=0",
+            "",
+        ),
+        (
+            &format!("{elsewhere}; git reset -q --hard $made"),
+            "a=0",
+            "",
+        ),
+        (
+            &format!("{elsewhere}; git switch -q --detach $made"),
+            "a=0",
+            "",
+        ),
+        (
+            &format!("{elsewhere}; git merge -q --no-ff $made"),
+            "a=0",
+            "",
+        ),
+        (
+            "git switch -qc fix; echo 2 > a; ci; git switch topic; git merge fix",
+            "a=0",
+            "",
+        ),
+        (
+            "echo 2 > ours; git commit -qa --amend -m other",
+            "ours=1",
+            "",
+        ),
+        ("git cherry-pick main", "", "new/file= theirs=0 | new/file= theirs=0"),
+    ]);
 }

@@ -10,11 +10,12 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    git_events::{GitState, between},
+    git_events::{Commits, GitState, between},
     sandbox::Job,
 };
 
 const STATE: &str = include_str!("git_state.sh");
+const COMMITS: &str = include_str!("git_commits.sh");
 const PATCHES: &str = include_str!("git_patches.sh");
 /// Parts of stashes that are compared with the tree, the newest first.
 const APPLIED_MAX: usize = 20;
@@ -23,20 +24,25 @@ pub(in crate::executor) struct GitWatch<'w> {
     git: ProjectGit<'w>,
     job: Job,
     pub(super) before: GitState,
-    /// When the work began, if it may have commits in other worktrees.
-    pub(super) began_unix_s: Option<i64>,
 }
 
 impl<'w> ProjectGit<'w> {
-    /// `None` without a repository.
-    pub(in crate::executor) fn watch(self) -> Option<GitWatch<'w>> {
-        let job = self.personal_git().ok()?.job;
-        Some(GitWatch {
-            before: self.state(&job, None).ok()?,
-            began_unix_s: None,
+    /// Notes Git's present state. Returns `None` without a repository.
+    pub(in crate::executor) fn watch(self) -> Result<Option<GitWatch<'w>>> {
+        self.watch_since(None)
+    }
+
+    /// The same for work that began at an earlier time. The commits that were made since then count as new.
+    pub(super) fn watch_since(self, began_unix_s: Option<i64>) -> Result<Option<GitWatch<'w>>> {
+        let job = match self.personal_git() {
+            Err(Error::NoRepository) => return Ok(None),
+            git => git?.job,
+        };
+        Ok(Some(GitWatch {
+            before: self.state(&job, began_unix_s)?,
             git: self,
             job,
-        })
+        }))
     }
 
     fn state(&self, job: &Job, began_unix_s: Option<i64>) -> Result<GitState> {
@@ -52,18 +58,26 @@ impl<'w> ProjectGit<'w> {
 impl GitWatch<'_> {
     /// `None` when Git has done nothing. Applying a stash leaves no trace, so it is looked for only on request.
     pub(in crate::executor) fn finish(&self, may_apply_stash: bool) -> Result<Option<GitReport>> {
-        let after = self.git.state(&self.job, self.began_unix_s)?;
-        if after.has_unlogged_move(&self.before) {
-            return Err(Error::NoReflog);
-        }
-        let mut events = between(&self.before, &after);
+        let after = self.git.state(&self.job, None)?;
+        self.report(&self.before, &after, may_apply_stash)
+    }
+
+    /// Says what Git has done between two states, or returns `None` when it has brought nothing in.
+    pub(super) fn report(
+        &self,
+        before: &GitState,
+        after: &GitState,
+        may_apply_stash: bool,
+    ) -> Result<Option<GitReport>> {
+        let changes = between(before, after, &self.commits(before, after)?);
+        let mut events = changes.events;
         let mut room = 0..if may_apply_stash { APPLIED_MAX } else { 0 };
         events.retain(|event| event.action != GitAction::MaybeApplied || room.next().is_some());
         if events
             .iter()
             .all(|event| event.action == GitAction::Recorded)
         {
-            return Ok(None);
+            return Ok(changes.is_doubtful.then(GitReport::doubtful));
         }
         let pairs = events
             .iter()
@@ -94,7 +108,21 @@ impl GitWatch<'_> {
                 .chain(paths("unmerged"))
                 .collect(),
             dirty: paths("dirty"),
+            is_doubtful: changes.is_doubtful,
         }))
+    }
+
+    fn commits(&self, before: &GitState, after: &GitState) -> Result<Commits> {
+        let Some(words) = after.commits_to_describe(before) else {
+            return Ok(Commits::default());
+        };
+        let (finished, exchange) = self.git.run_git_script(self.job.clone(), COMMITS, words)?;
+        output_of(finished)?;
+
+        let lines = exchange.text("commits").ok_or_else(|| Error::Git {
+            said: "its list of commits could not be read".to_owned(),
+        })?;
+        Ok(Commits::read(&lines, before.began_unix_s))
     }
 }
 

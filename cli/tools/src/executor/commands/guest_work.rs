@@ -82,7 +82,7 @@ impl GuestWork<'_> {
     /// # Errors
     /// When the tree cannot be stored.
     pub fn begin(mut self) -> Result<()> {
-        self.record.git = self.tools.git().watch().map(|watch| watch.before);
+        self.record.git = self.git_state(None);
         self.open_step(&Overlay::new())?;
         self.save()?;
         self.checkpoints()?
@@ -104,7 +104,7 @@ impl GuestWork<'_> {
         if self.record.open.is_none() {
             self.begin_late(began_unix_s)?;
         }
-        self.close_step(began_unix_s)?;
+        self.close_step()?;
         self.open_step(&Overlay::new())?;
         self.save()?;
         let mut base = self
@@ -134,7 +134,7 @@ impl GuestWork<'_> {
 
     /// In a worktree that the session has entered since, the base is the commit that was checked out then.
     fn begin_late(&mut self, began_unix_s: Option<i64>) -> Result<()> {
-        self.record.git = self.tools.git().watch().map(|watch| watch.before);
+        self.record.git = self.git_state(began_unix_s);
         let commit = self
             .record
             .git
@@ -165,17 +165,22 @@ impl GuestWork<'_> {
         Ok(())
     }
 
-    fn close_step(&mut self, began_unix_s: Option<i64>) -> Result<()> {
+    fn git_state(&self, began_unix_s: Option<i64>) -> Option<GitState> {
+        let watch = self.tools.git().watch_since(began_unix_s).ok()??;
+        Some(watch.before)
+    }
+
+    fn close_step(&mut self) -> Result<()> {
         let mut report = None;
         let earlier = self.record.git.take();
-        if let Some(mut watch) = self.tools.git().watch() {
-            self.record.git = Some(std::mem::take(&mut watch.before));
+        if let Ok(Some(mut watch)) = self.tools.git().watch() {
+            let mut present = std::mem::take(&mut watch.before);
             if let Some(earlier) = earlier {
-                watch.before = earlier;
-                watch.began_unix_s = began_unix_s;
                 // without a report, what Git brought counts as the work
-                report = watch.finish(false).unwrap_or_default();
+                report = watch.report(&earlier, &present, false).unwrap_or_default();
+                present.continue_from(&earlier);
             }
+            self.record.git = Some(present);
         }
         let mut store = Checkpoints::open(&self.store, today_ms()).map_err(unstored)?;
         let step = self.record.open.take();

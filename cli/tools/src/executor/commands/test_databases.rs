@@ -41,7 +41,9 @@ impl Executor {
     fn needs_short_partition(&self, project: &WorkspacePath) -> bool {
         let folder = self.owner(project).child("config");
         let scripts = names(&self.config.project_root.join(folder.as_str()));
-        let scripts = scripts.iter().filter(|name| Path::new(name).extension() == Some("exs".as_ref()));
+        let scripts = scripts
+            .iter()
+            .filter(|name| Path::new(name).extension() == Some("exs".as_ref()));
 
         scripts
             .map(|name| folder.child(name))
