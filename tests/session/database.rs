@@ -263,7 +263,7 @@ impl Stocked {
         self.world
             .home
             .path()
-            .join(".local/state/aiex/test-databases")
+            .join("home/.local/state/aiex/test-databases")
     }
 
     /// Gives the checkout the short number 4711, as chance does once in 9,000 times.

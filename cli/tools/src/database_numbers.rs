@@ -26,6 +26,7 @@ const COUNT: u32 = 9_000;
 /// `project_vm/outdated_databases.exs` knows this length.
 const RANDOM_DIGITS: u32 = 12;
 const SECRET_FILE: &str = "secret";
+const MACHINE_ID_FILE: &str = "/etc/machine-id";
 const PARTITION: &str = "MIX_TEST_PARTITION";
 
 /// The numbers of one checkout.
@@ -51,7 +52,9 @@ impl DatabaseNumbers {
     }
 
     fn choose(root: &Path, directory: &Path) -> io::Result<Self> {
-        let hash = parts_hash(&[&secret(directory)?, &root.to_string_lossy()]);
+        // A home directory may be shared between machines, or copied to another one.
+        let machine = fs::read_to_string(MACHINE_ID_FILE).unwrap_or_default();
+        let hash = parts_hash(&[&secret(directory)?, &machine, &root.to_string_lossy()]);
         let drawn = u64::from_str_radix(&hash[..16], 16).map_err(io::Error::other)?;
 
         let start = u32::try_from(drawn % u64::from(COUNT)).map_err(io::Error::other)?;

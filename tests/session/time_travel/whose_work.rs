@@ -1,6 +1,8 @@
 //! Undo and rewind beside a person who works in the same tree, with real commands in the sandbox.
 
 use crate::session::harness::World;
+use crate::session::own_machine::{doing, shell};
+use crate::session::serve_stdio::Served;
 use aiex_scripted_provider::{Script, Step};
 use anyhow::{Context as _, Result, ensure};
 use serde_json::json;
@@ -128,5 +130,57 @@ fn a_rewind_leaves_a_pull_alone_unless_the_whole_tree_is_asked_for() -> Result<(
     world.write("later", "")?;
     said(&world, "rewind session --undo --yes", 0)?;
     ensure!(world.read("made").is_ok() && world.read("later").is_ok());
+    Ok(())
+}
+
+/// A repository without a reflog, in which the model runs this script.
+fn without_a_reflog(script: &str) -> Result<World> {
+    let world = doing([shell(script)])?;
+    world.git(&["config", "core.logAllRefUpdates", "false"])?;
+    fs::remove_dir_all(world.project.join(".git/logs"))?;
+    Ok(world)
+}
+
+#[test]
+fn without_a_reflog_undo_keeps_what_a_pull_brought() -> Result<()> {
+    let world = without_a_reflog("git pull -q ../theirs main && touch made")?;
+    world.git(&["clone", "-q", ".", "../theirs"])?;
+    world.write("../theirs/pulled", "1\n")?;
+    world.git(&["-C", "../theirs", "add", "pulled"])?;
+    world.git(&[
+        "-C",
+        "../theirs",
+        "-c",
+        "user.email=ben@example.com",
+        "commit",
+        "-qm",
+        "Pulled",
+    ])?;
+
+    Served::answering(&world, "yes")?;
+    ensure!(world.read("made").is_ok(), "{:?}", world.last_results()?);
+    // A pull runs outside of the sandbox, where the command's own writes are not watched.
+    said(&world, "undo --yes --also-unknown", 0)?;
+    ensure!(world.read("made").is_err() && world.read("pulled").is_ok());
+    Ok(())
+}
+
+#[test]
+fn without_a_reflog_undo_names_a_commit_that_it_cannot_attribute() -> Result<()> {
+    // Its date makes the commit look like one that was written elsewhere.
+    let world = without_a_reflog(
+        "touch made && git add made && git commit -qm Old --date=2020-01-01T00:00:00Z",
+    )?;
+    Served::answering(&world, "yes")?;
+    let results = world.last_results()?;
+    ensure!(results[0].1.contains("cannot tell"), "{results:?}");
+
+    let told = world.run(&["undo", "--yes"])?.transcript();
+    ensure!(
+        told.contains("--also-unknown") && world.read("made").is_ok(),
+        "{told}"
+    );
+    said(&world, "undo --yes --also-unknown", 0)?;
+    ensure!(world.read("made").is_err());
     Ok(())
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use aiex_checkpoints::{GitAction, GitEvent};
 
 use super::commits::{Commit, Commits, Maker};
-use super::route::{self, Hint, HeadStop};
+use super::route::{self, HeadStop, Hint};
 use super::{GitState, Revisions, event};
 
 /// What `HEAD`'s moves come to.

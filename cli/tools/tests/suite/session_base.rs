@@ -273,6 +273,10 @@ fn the_commits_decide_whose_work_it_is() {
             "ours=1",
             "",
         ),
-        ("git cherry-pick main", "", "new/file= theirs=0 | new/file= theirs=0"),
+        (
+            "git cherry-pick main",
+            "",
+            "new/file= theirs=0 | new/file= theirs=0",
+        ),
     ]);
 }
