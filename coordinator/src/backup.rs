@@ -6,6 +6,7 @@
 //! No node remembers a backup: whoever takes one keeps a cursor, and shows it to any node for the next increment.
 
 mod blob_survey;
+mod chain_cursor;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,20 +14,16 @@ use std::{
 };
 
 use aiex_consensus::{ChangedKeys, StateReader};
-use aiex_placement::{NodeId, ShardId};
+use aiex_placement::ShardId;
 use aiex_storage::{BlobHash, GroupId, KeyValue, state::encode_chunk};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
-use crate::{
-    Error,
-    group_factory::METADATA,
-    local_node::LocalNode,
-    peer_protocol::{decode, encode},
-};
+use crate::{Error, group_factory::METADATA, local_node::LocalNode, peer_protocol::encode};
 pub(crate) use blob_survey::BlobMark;
 use blob_survey::BlobSurvey;
+use chain_cursor::ChainCursor;
 
 /// The layout of a whole backup, which every release reads.
 pub(crate) const FORMAT: u32 = 1;
@@ -59,27 +56,9 @@ pub struct BackupScope<'a> {
     pub chain: Option<&'a [u8]>,
     /// Leaves out shards without a quorum, except in the first link of a chain. A later link catches up with them.
     pub allows_incomplete: bool,
-}
-
-/// How far a chain of backups reaches.
-#[derive(Default, Serialize, Deserialize)]
-struct ChainCursor {
-    format: u32,
-    cluster: [u8; 16],
-    /// Of its last backup.
-    hash: [u8; 32],
-    /// The entry of each group that was applied last.
-    applied: BTreeMap<u16, u64>,
-    /// For each shard and holder: the chain has every blob that was there at this mark.
-    blobs: BTreeMap<u16, BTreeMap<NodeId, BlobMark>>,
-}
-
-impl ChainCursor {
-    /// `None` for one that is empty, or of another format or cluster.
-    fn of(bytes: &[u8], cluster: [u8; 16]) -> Option<Self> {
-        let (cursor, _) = decode::<Self>(&Bytes::copy_from_slice(bytes))?;
-        (cursor.format == INCREMENT_FORMAT && cursor.cluster == cluster).then_some(cursor)
-    }
+    /// How many keys the cluster has dropped so far. What a chain has of a shard may need a key that was dropped since, so
+    /// an increment leaves no shard out if this count has changed.
+    pub dropped_keys: u32,
 }
 
 /// The head of a part.
@@ -162,13 +141,14 @@ pub(crate) async fn write(
     out: mpsc::Sender<Bytes>,
 ) -> Result<BackupLink, Error> {
     let mut writer = BackupWriter::new(out);
-    let (table, cluster) = (local.table(), *local.cluster.as_bytes());
+    let (table, cluster) = (local.committed_table().await?, *local.cluster.as_bytes());
     let chain = scope
         .chain
         .filter(|_| table.feature_level >= INCREMENTS_LEVEL);
-    let before = chain.and_then(|cursor| ChainCursor::of(cursor, cluster));
+    let before = chain.and_then(|cursor| ChainCursor::decode(cursor, cluster));
     let (incremental, shards) = (before.is_some(), table.shard_count());
-    let mut cursor = before.unwrap_or_default();
+    let mut cursor = before.unwrap_or_else(|| ChainCursor::new(cluster));
+    cursor.follow_removals(table.removed_count());
     let first = BackupPart::Cluster {
         format: if incremental {
             INCREMENT_FORMAT
@@ -186,7 +166,8 @@ pub(crate) async fn write(
     }
     let mut silent = BTreeSet::new();
     let mut missing = Vec::new();
-    let may_skip = scope.allows_incomplete && (incremental || scope.chain.is_none());
+    let can_keep_old_state = incremental && cursor.dropped_keys == scope.dropped_keys;
+    let may_skip = scope.allows_incomplete && (can_keep_old_state || scope.chain.is_none());
     for group in [METADATA].into_iter().chain((0..shards).map(GroupId)) {
         if may_skip && let Err(down) = local.check_quorum(group) {
             missing.push(down.to_string());
@@ -211,16 +192,29 @@ pub(crate) async fn write(
         let hashes = survey.lacking(marks, &mut silent).await?;
         writer.put_blobs(local, shard, hashes).await?;
     }
+    if incremental {
+        refuse_after_removal(local, table.removed_count()).await?;
+    }
     let terms = terms(local).await;
     writer.put(&BackupPart::Terms(terms), &[]).await?;
     let hash = *writer.hasher.finalize().as_bytes();
     writer.put(&BackupPart::End { hash }, &[]).await?;
-    (cursor.format, cursor.cluster, cursor.hash) = (INCREMENT_FORMAT, cluster, hash);
-    let cursor = chain.map(|_| encode(&cursor, &[]).to_vec());
+    (cursor.hash, cursor.dropped_keys) = (hash, scope.dropped_keys);
+    let cursor = chain.map(|_| cursor.encode());
     Ok(BackupLink {
         incremental,
         cursor: cursor.unwrap_or_default(),
         missing,
+    })
+}
+
+/// Fails if a node was removed since the increment began, because it may then hold the changes of a log that went back.
+async fn refuse_after_removal(local: &Arc<LocalNode>, removed_before: u64) -> Result<(), Error> {
+    if local.committed_table().await?.removed_count() == removed_before {
+        return Ok(());
+    }
+    Err(Error::Unavailable {
+        reason: "a node was removed from the cluster during the backup".to_owned(),
     })
 }
 

@@ -17,6 +17,17 @@ use crate::{
 const ATTEMPTS: usize = 16;
 
 impl LocalNode {
+    /// Returns the newest table, confirmed by a quorum of the metadata group.
+    ///
+    /// # Errors
+    /// [`Error::Unavailable`] without a quorum.
+    pub(crate) async fn committed_table(self: &Arc<Self>) -> Result<PlacementTable, Error> {
+        let table = self.read(METADATA, read_table).await??;
+        table.ok_or_else(|| Error::Unavailable {
+            reason: "the cluster has no shard placement table yet".to_owned(),
+        })
+    }
+
     /// Commits what `change` makes of the newest table. A change that leaves everything as it is commits nothing.
     ///
     /// # Errors
@@ -26,10 +37,7 @@ impl LocalNode {
         change: impl Fn(&PlacementTable) -> Result<T, aiex_placement::Error>,
     ) -> Result<T, Error> {
         for _ in 0..ATTEMPTS {
-            let table = self.read(METADATA, read_table).await??;
-            let table = table.ok_or_else(|| Error::Unavailable {
-                reason: "the cluster has no shard placement table yet".to_owned(),
-            })?;
+            let table = self.committed_table().await?;
             let changed = change(&table)?;
             let mut next = changed.table().clone();
             let epoch = std::mem::replace(&mut next.epoch, table.epoch);

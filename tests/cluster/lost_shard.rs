@@ -6,7 +6,7 @@ use aiex_client::Client;
 use aiex_proto::v1::{
     CreateSessionRequest, ListSessionsRequest, ListShardsRequest, SessionSummary,
 };
-use aiex_tests::wait_until;
+use aiex_tests::{Ran, wait_until};
 use anyhow::{Context as _, Result, ensure};
 use futures_util::future::try_join_all;
 use std::collections::BTreeSet;
@@ -47,6 +47,8 @@ fn a_lost_shard_costs_only_its_sessions_and_comes_back_from_its_survivor() -> Re
     for node in &alive {
         assert_eq!(listed(&world, *node, 0)?, ids(&earlier));
     }
+
+    back_up_around_a_rotation(&world)?;
 
     for node in &dead {
         world.cluster.nodes[*node].kill()?;
@@ -113,12 +115,41 @@ fn nothing_passes_for_whole(world: &World, blocked: &str, lost: &[String]) -> Re
     )?;
     part.expect(0)?;
     ensure!(part.stderr.contains("is incomplete"), "{}", part.stderr);
+    for (chain, goes_on) in [("stale", false), ("fresh", true)] {
+        let said = increment(world, chain)?.stderr;
+        assert_eq!(
+            said.contains("only the changes of the available shards"),
+            goes_on,
+            "{said}"
+        );
+    }
     let cluster = world.document(0, &["show", "cluster"])?;
     ensure!(
         cluster["health"] == "unavailable" && cluster.to_string().contains(&remedy),
         "{cluster:#}"
     );
     Ok(())
+}
+
+/// The chain `stale` ends before a key is dropped, so it must not keep its copy of a lost shard. The chain `fresh` may.
+fn back_up_around_a_rotation(world: &World) -> Result<()> {
+    increment(world, "stale")?.expect(0)?;
+    world.run(0, &["rotate", "keys", "--wait"])?.expect(0)?;
+    increment(world, "fresh")?.expect(0).map(drop)
+}
+
+fn increment(world: &World, chain: &str) -> Result<Ran> {
+    let folder = world.cluster.nodes[0].data_dir().with_file_name(chain);
+    std::fs::create_dir_all(&folder)?;
+    world.run(
+        0,
+        &[
+            "create",
+            "backup",
+            &folder.to_string_lossy(),
+            "--incremental",
+        ],
+    )
 }
 
 fn refused(world: &World, line: &str, words: &str) -> Result<()> {

@@ -195,6 +195,18 @@ impl PlacementTable {
             .is_some_and(|entry| entry.state == NodeState::Tombstoned)
     }
 
+    /// Counts the nodes that have left for ever. The count never falls.
+    ///
+    /// A shard's log goes back only in a quorum restore, which removes the lost nodes first. So whoever keeps a position or
+    /// a copy of a shard's data keeps this count with it, and trusts the copy only while the count is the same.
+    pub fn removed_count(&self) -> u64 {
+        let removed = self
+            .nodes
+            .iter()
+            .filter(|node| node.state == NodeState::Tombstoned);
+        removed.count() as u64
+    }
+
     /// Returns the members that had the peer address of `node` before it joined.
     pub fn predecessors(&self, node: NodeId) -> impl Iterator<Item = &NodeEntry> {
         let address = self.node(node).map(|entry| &entry.facts.peer_address);

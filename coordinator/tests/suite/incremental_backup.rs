@@ -47,7 +47,7 @@ impl Shelf {
         };
         let scope = aiex_coordinator::BackupScope {
             chain: Some(&self.cursor),
-            allows_incomplete: false,
+            ..Default::default()
         };
         let written = handle.back_up(KEY.to_owned(), scope, out);
         let link = tokio::join!(written, taken).0.unwrap();

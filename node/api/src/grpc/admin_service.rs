@@ -206,6 +206,7 @@ async fn back_up(
     let scope = aiex_coordinator::BackupScope {
         chain: wanted.chained.then_some(&wanted.after),
         allows_incomplete: wanted.allow_incomplete,
+        dropped_keys: versions.first().map_or(0, |oldest| oldest.version - 1),
     };
     let link = cluster.back_up(key, scope, pieces).await?;
     let ids = |versions: Vec<KeyVersion>| versions.into_iter().map(|key| key.id);
