@@ -4,7 +4,7 @@
 //! request. Executors before 0.5.0 do neither after a command, and verify only the paths that they are given.
 
 use crate::offline_fallback::speaker;
-use crate::turn::call_id;
+use crate::turn::executor_call_id;
 use aiex_llm::OFFLINE;
 use aiex_session::StepStatus;
 use aiex_session::{FinishedToolCall, SessionId, ToolCallIntent, Turn, Verdict, VerdictStep};
@@ -25,7 +25,7 @@ pub(crate) fn wanted(turn: &Turn, session: SessionId) -> Option<ToolCallIntent> 
         arguments["must_pass"] = must_pass.into();
     }
     (speaker(turn) != OFFLINE).then(|| ToolCallIntent {
-        call_id: call_id(TOOL, session, turn.number, turn.model_calls, 0),
+        call_id: executor_call_id(TOOL, session, turn, 0),
         tool_use_id: None,
         name: TOOL.to_owned(),
         arguments: arguments.to_string(),

@@ -214,7 +214,7 @@ fn undo_step(turn: &Turn, session: SessionId, undo: Option<&UndoPlan>) -> Step {
     }
     match undo {
         Some(UndoPlan::Call { name, arguments }) => Step::IntendTools(vec![ToolCallIntent {
-            call_id: call_id("tool", session, turn.number, 0, 0),
+            call_id: executor_call_id("tool", session, turn, 0),
             tool_use_id: None,
             name: name.clone(),
             arguments: arguments.clone(),
@@ -237,7 +237,32 @@ pub(crate) fn call_id(
     call: u32,
     index: usize,
 ) -> String {
-    let place = format!("{kind}/{session}/{turn}/{call}/{index}");
+    id_of_place(kind, &format!("{kind}/{session}/{turn}/{call}/{index}"))
+}
+
+/// The id of a call that an executor runs. It also depends on the turn's request.
+///
+/// An executor answers an id that it knows from its ledger, without running the call. After a quorum restore a new turn can
+/// have the number of a lost one, and must not get that turn's results.
+pub(crate) fn executor_call_id(
+    kind: &str,
+    session: SessionId,
+    turn: &Turn,
+    index: usize,
+) -> String {
+    let Turn {
+        number,
+        model_calls,
+        request_id,
+        ..
+    } = turn;
+    id_of_place(
+        kind,
+        &format!("{kind}/{session}/{number}/{model_calls}/{index}/{request_id}"),
+    )
+}
+
+fn id_of_place(kind: &str, place: &str) -> String {
     let digest = blake3::hash(place.as_bytes()).to_hex();
     format!("{kind}_{}", &digest.as_str()[..24])
 }
@@ -255,7 +280,7 @@ pub(crate) fn with_own_call_ids(
             arguments,
         } => ContentBlock::ToolUse {
             id: aiex_session::with_given_call_id(
-                call_id("tool", session, turn.number, turn.model_calls, index),
+                executor_call_id("tool", session, turn, index),
                 if speaker(turn) == OFFLINE { "" } else { &id },
             ),
             name,

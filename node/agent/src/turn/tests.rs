@@ -408,6 +408,17 @@ fn call_ids_fit_the_strictest_provider_and_differ() {
     );
 }
 
+#[test]
+fn a_turn_with_the_number_of_a_lost_one_gets_other_call_ids() {
+    let lost = given(vec![ask()]).turn.unwrap();
+    let again = Turn {
+        request_id: "r2".to_owned(),
+        ..lost.clone()
+    };
+    let id_in = |turn| executor_call_id("tool", session(), turn, 0);
+    assert_ne!(id_in(&lost), id_in(&again));
+}
+
 fn create_tests() -> (Command, Actor) {
     start(Task::CreateTests {
         doctests: false,
