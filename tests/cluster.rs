@@ -10,4 +10,5 @@ mod note_stream;
 mod operators;
 mod recovery;
 mod relay;
+mod stale_survivor;
 mod upgrade;

@@ -112,6 +112,14 @@ impl Handle {
         self.local()?.read(group_of(shard), read).await
     }
 
+    /// Follows the index that this node's replica of the metadata group has applied. Ends with the node.
+    ///
+    /// # Errors
+    /// [`Error::Unavailable`] when the node is stopping.
+    pub fn metadata_applied(&self) -> Result<tokio::sync::watch::Receiver<u64>, Error> {
+        Ok(self.local()?.metadata.applied())
+    }
+
     /// Reads this node's own replica and nobody else's; `None` when it has none.
     ///
     /// # Errors

@@ -422,7 +422,7 @@ impl Handle {
         })
     }
 
-    fn group(&self, shard: ShardId) -> Result<Arc<Group>, Error> {
+    pub(crate) fn group(&self, shard: ShardId) -> Result<Arc<Group>, Error> {
         self.local()?
             .shard(shard)
             .ok_or_else(|| Error::Unavailable {

@@ -34,6 +34,7 @@ mod remote_reads;
 mod removal;
 mod removal_grace;
 mod replica_count;
+mod replica_progress;
 mod replica_reconciler;
 mod report;
 mod restore;

@@ -77,6 +77,8 @@ pub(crate) enum StateRead {
     GetMany {
         keys: Vec<Vec<u8>>,
     },
+    /// As `Begin`, for the state that a quorum restore would make of the receiver's replica. From release 0.6.0.
+    BeginAsSurvivor,
 }
 
 /// The head of a response; a large value may follow it.

@@ -14,6 +14,9 @@ use crate::{
     quorum_restore::lead_alone,
 };
 
+/// The answer to a request that this release does not know. Later releases recognise it by these words.
+pub(crate) const UNKNOWN_REQUEST: &str =
+    "the request comes from a node that runs a newer Aiex version";
 /// Most blobs listed in one response.
 const HASHES_PAGE: usize = 4096;
 
@@ -27,9 +30,8 @@ pub(crate) struct PeerRequests {
 impl PeerRequestHandler for PeerRequests {
     fn handle(&self, from: Option<NodeId>, message: Bytes) -> HandlerFuture<'_> {
         Box::pin(async move {
-            let (request, value) = decode::<PeerRequest>(&message).ok_or_else(|| {
-                "the request comes from a node that runs a newer Aiex version".to_owned()
-            })?;
+            let (request, value) =
+                decode::<PeerRequest>(&message).ok_or_else(|| UNKNOWN_REQUEST.to_owned())?;
             let local = self.local.upgrade();
             let local = local.ok_or_else(|| "the node is stopping".to_owned())?;
             let response = match (from, request) {
@@ -109,7 +111,13 @@ async fn handle(
             group: id,
             view,
             read,
-        } => local.views.read(group(id)?, (from, view), read).await?,
+        } => {
+            let machine = &local.group_factory.machine;
+            local
+                .views
+                .read(group(id)?, machine, (from, view), read)
+                .await?
+        }
         PeerRequest::PutBlob { shard, hash } => {
             let blobs = Arc::clone(&local.group_factory.blobs);
             let put = move || blobs.put_packed(GroupId(shard.0), BlobHash(hash), &value);

@@ -4,12 +4,15 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use aiex_consensus::StateReader;
 use aiex_placement::{NodeId, PlacementTable, Quorum, ShardId};
+use aiex_storage::GroupId;
 use futures_util::future::BoxFuture;
 
 use crate::{
     Error, Handle, LARGER_CLUSTER_LEVEL, NodeReport, group_factory::METADATA,
-    local_node::LocalNode, metadata::read_table, peer_protocol::PeerRequest, tasks,
+    local_node::LocalNode, metadata::read_table, peer_protocol::PeerRequest,
+    peer_requests::UNKNOWN_REQUEST, remote_reads::RemoteState, tasks,
 };
 
 const RESTART_LIMIT: Duration = Duration::from_secs(20);
@@ -68,6 +71,31 @@ impl Handle {
             futures_util::future::try_join_all(restored).await?;
             Ok(survivors)
         })
+    }
+
+    /// Runs `read` on the state that a shard would have if it continued from `survivor`. Changes nothing.
+    ///
+    /// Returns `None` if the survivor runs release 0.5.0, which cannot show that state.
+    ///
+    /// # Errors
+    /// [`Error::Unavailable`] if the survivor does not answer, [`Error::Storage`].
+    pub async fn read_survivor<R: Send + 'static>(
+        &self,
+        Survivor { shard, node, .. }: Survivor,
+        read: impl FnOnce(&dyn StateReader) -> R + Send + 'static,
+    ) -> Result<Option<R>, Error> {
+        let local = self.local()?;
+        if node == local.node {
+            let machine = Arc::clone(&local.group_factory.machine);
+            let replica = self.group(shard)?;
+            return Ok(Some(replica.read_as_sole_member(machine, read).await?));
+        }
+
+        match RemoteState::begin_as_survivor(&local, node, GroupId(shard.0)).await {
+            Ok(state) => state.read(read).await.map(Some),
+            Err(error) if error.to_string().contains(UNKNOWN_REQUEST) => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 }
 

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use aiex_consensus::{ChangedKeys, Group, ReadFailed, StateReader};
+use aiex_consensus::{ChangedKeys, Group, ReadFailed, StateMachine, StateReader};
 use aiex_placement::NodeId;
 use aiex_storage::{GroupId, KeyValue};
 use tokio::sync::oneshot;
@@ -37,6 +37,14 @@ type QueuedRead = (StateRead, oneshot::Sender<PeerResponse>);
 /// By the reading node, and its number for the view.
 type Open = BTreeMap<(NodeId, u64), mpsc::SyncSender<QueuedRead>>;
 
+/// Which state of a replica a view shows.
+enum ViewedState {
+    /// The applied state, once it has reached this index.
+    Applied { index: u64 },
+    /// The state after all entries of the log, also those that are not known to be committed.
+    WholeLog(Arc<dyn StateMachine>),
+}
+
 /// The views that this node keeps open for others.
 #[derive(Default)]
 pub(crate) struct RemoteReads {
@@ -49,14 +57,18 @@ impl RemoteReads {
     pub(crate) async fn read(
         &self,
         group: Arc<Group>,
+        machine: &Arc<dyn StateMachine>,
         key: (NodeId, u64),
         read: StateRead,
     ) -> Result<PeerResponse, Error> {
-        if read == StateRead::Begin {
-            self.begin(group, key).await?;
-            return Ok(PeerResponse::Done);
-        }
         let view = match read {
+            StateRead::Begin => {
+                let index = group.read_index().await?;
+                return self.begin(group, key, ViewedState::Applied { index });
+            }
+            StateRead::BeginAsSurvivor => {
+                return self.begin(group, key, ViewedState::WholeLog(Arc::clone(machine)));
+            }
             StateRead::End => lock(&self.open).remove(&key),
             _ => lock(&self.open).get(&key).cloned(),
         };
@@ -69,8 +81,12 @@ impl RemoteReads {
         answer.await.map_err(|_| lost())
     }
 
-    async fn begin(&self, group: Arc<Group>, key: (NodeId, u64)) -> Result<(), Error> {
-        let index = group.read_index().await?;
+    fn begin(
+        &self,
+        group: Arc<Group>,
+        key: (NodeId, u64),
+        viewed: ViewedState,
+    ) -> Result<PeerResponse, Error> {
         let (sender, reads) = mpsc::sync_channel(QUEUE);
         {
             let mut open = lock(&self.open);
@@ -81,14 +97,19 @@ impl RemoteReads {
         }
         let open = Arc::clone(&self.open);
         tasks::spawn_view(async move {
-            let served = group.read_at(index, RESPONSE_TIMEOUT, move |state| serve(state, &reads));
-            let served = served.await;
+            let read = move |state: &dyn StateReader| serve(state, &reads);
+            let served = match viewed {
+                ViewedState::Applied { index } => {
+                    group.read_at(index, RESPONSE_TIMEOUT, read).await
+                }
+                ViewedState::WholeLog(machine) => group.read_as_sole_member(machine, read).await,
+            };
             lock(&open).remove(&key);
             if let Err(error) = served {
                 tracing::debug!(%error, "a remote read by another node failed");
             }
         });
-        Ok(())
+        Ok(PeerResponse::Done)
     }
 }
 
@@ -108,7 +129,7 @@ fn serve(state: &dyn StateReader, reads: &mpsc::Receiver<QueuedRead>) {
             StateRead::ChangedKeys { after } => state
                 .changed_keys(after)
                 .map(|ChangedKeys { applied, keys }| PeerResponse::ChangedKeys { applied, keys }),
-            StateRead::Begin => Ok(PeerResponse::Done),
+            StateRead::Begin | StateRead::BeginAsSurvivor => Ok(PeerResponse::Done),
             StateRead::End => {
                 let _ = reply.send(PeerResponse::Done);
                 return;
@@ -140,6 +161,24 @@ impl RemoteState {
         node: NodeId,
         group: GroupId,
     ) -> Result<Self, Error> {
+        Self::open(local, node, group, StateRead::Begin).await
+    }
+
+    /// Shows what a quorum restore would make of the replica on `node`. Needs no leader.
+    pub(crate) async fn begin_as_survivor(
+        local: &Arc<LocalNode>,
+        node: NodeId,
+        group: GroupId,
+    ) -> Result<Self, Error> {
+        Self::open(local, node, group, StateRead::BeginAsSurvivor).await
+    }
+
+    async fn open(
+        local: &Arc<LocalNode>,
+        node: NodeId,
+        group: GroupId,
+        begin: StateRead,
+    ) -> Result<Self, Error> {
         let state = Self {
             local: Arc::clone(local),
             node,
@@ -148,7 +187,7 @@ impl RemoteState {
             runtime: tokio::runtime::Handle::current(),
             failure: OnceLock::new(),
         };
-        state.request(StateRead::Begin).await?;
+        state.request(begin).await?;
         Ok(state)
     }
 

@@ -3,7 +3,8 @@
 use crate::security::harness::{Background, Company, WITHIN, Words, assert_has, contents, items};
 use aiex_scripted_provider::{Script, Step};
 use aiex_tests::{
-    CommandLine, Node, ScriptedModel, installed, node_command, run_to_end, wait_until,
+    CommandLine, Node, ScriptedModel, installed, node_command, run_to_end, wait_for_exit,
+    wait_until,
 };
 use anyhow::{Context as _, Result, ensure};
 use serde_json::{Value, json};
@@ -190,7 +191,7 @@ fn project_files_are_under(node: &Node, data_key: u8) -> Result<bool> {
 }
 
 #[test]
-fn a_node_that_has_missed_a_rotation_drops_its_files_and_serves() -> Result<()> {
+fn an_old_key_is_kept_until_a_node_that_was_down_has_followed() -> Result<()> {
     let mut company = Company::start(3, "")?;
     let away = |company: &Company| {
         company
@@ -200,10 +201,20 @@ fn a_node_that_has_missed_a_rotation_drops_its_files_and_serves() -> Result<()> 
     };
     away(&company).ends(0, "explain code lib/shop.ex")?;
     company.cluster.nodes[2].kill()?;
-    company.admin.ends(0, "rotate keys --wait --audit-keys")?;
-    assert_has(&company.admin.ends(0, "show keys")?, "does not answer");
+    let mut rotation = company.admin.spawn(["rotate", "keys", "--audit-keys"])?;
+    wait_until("the majority has followed", WITHIN, || {
+        let keys = company.admin.json("show keys")?;
+        Ok(keys["versions"][1]["sessions"] == 1 && keys["records_left"] == 0)
+    })?;
+    // This takes as long as several of the rotation's tries.
+    company.admin.ends(0, "export audit ../during")?;
+    assert_has(
+        &company.admin.ends(0, "show keys")?,
+        "the old key is kept while a replica on n3 may need it",
+    );
     assert!(!project_files_are_under(&company.cluster.nodes[2], 2)?);
     company.cluster.nodes[2].restart()?;
+    assert_eq!(wait_for_exit(&mut rotation, WITHIN)?, Some(0));
     all_nodes(&company, "all have followed", |node| {
         node["data_key"] == 2 && node["audit_key"] == 2
     })?;

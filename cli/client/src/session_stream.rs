@@ -75,6 +75,8 @@ pub struct SessionStream {
     parsed: Option<(u64, Value)>,
     ready: VecDeque<StreamItem>,
     attached_before: bool,
+    /// The time of the last event handed over; 0 before the first.
+    last_event_unix_ms: i64,
     presence: bool,
     gaps: u32,
 }
@@ -127,6 +129,7 @@ impl SessionStream {
             open,
             ready: VecDeque::new(),
             attached_before: false,
+            last_event_unix_ms: 0,
             gaps: 0,
         };
         while matches!(stream.link, StreamState::Down { .. }) {
@@ -335,6 +338,7 @@ impl SessionStream {
         }
         self.gaps = 0;
         self.open.last_seq = event.seq;
+        self.last_event_unix_ms = event.at_unix_ms;
         let payload = payload_of(&event);
         self.pending.settle(&event, &payload);
         self.parsed = Some((event.seq, payload));
@@ -409,6 +413,7 @@ impl SessionStream {
             last_seq: self.open.last_seq,
             executor: self.open.executor.clone(),
             presence: self.presence,
+            last_event_unix_ms: self.attached_before.then_some(self.last_event_unix_ms),
         };
         let first = ClientFrame {
             frame: Some(ClientSays::Open(open)),

@@ -66,6 +66,9 @@ pub(crate) struct VerifyAudit {
     /// The current public keys, for --against checkpoints signed after a key rotation
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, requires = "against")]
     pub(crate) later_keys: Option<PathBuf>,
+    /// Accept that the `restore quorum` with this audit record lost records of --against; may be repeated
+    #[arg(long, value_name = "RECORD", requires = "against")]
+    pub(crate) accept_loss: Vec<aiex_audit::RecordId>,
 }
 
 #[derive(Debug, Subcommand)]

@@ -72,7 +72,10 @@ const POPULATIONS: [(&str, Belongs); 9] = [
             .is_some_and(|names| *names != json!([]))
     }),
     ("operations", |it| {
-        is(it, "cluster.backup cluster.restored cluster.operate node.")
+        is(
+            it,
+            "cluster.backup cluster.restored cluster.quorum_restore cluster.operate node.",
+        )
     }),
     ("erasures", |it| {
         is(it, "session.erase audit.expired audit.hold")

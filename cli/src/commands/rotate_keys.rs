@@ -88,6 +88,7 @@ fn read_key(file: &Path) -> Result<ReplaceMasterKeyRequest, Error> {
 /// Waits until there is one version.
 async fn over(client: &Client, output: &Output) -> Result<(), Error> {
     let mut heard = Instant::now();
+    let mut last_notice = None;
     loop {
         match client.show_cluster_key(ShowClusterKeyRequest {}).await {
             Ok(counted) => {
@@ -100,6 +101,12 @@ async fn over(client: &Client, output: &Output) -> Result<(), Error> {
                     "{sessions} sessions and at most {} audit records still use an old key",
                     counted.records_left
                 ));
+
+                let notice = super::show_keys::awaited_nodes(&counted);
+                if let Some(new) = notice.as_ref().filter(|_| notice != last_notice) {
+                    output.warn(new);
+                }
+                last_notice = notice;
             }
             Err(error) if error.retryable && heard.elapsed() < SILENCE_MAX => {
                 output.progress(&error.message);

@@ -24,7 +24,22 @@ pub(super) fn run(invocation: &Invocation) -> Result<Exit, Error> {
             "the nodes have different values of cluster.secret; keep cluster.previous_secret until they agree",
         );
     }
+    if let Some(notice) = awaited_nodes(&counted) {
+        invocation.output.warn(&notice);
+    }
     Ok(Exit::Done)
+}
+
+/// Says why a rotation does not end, if nodes are down during it.
+pub(super) fn awaited_nodes(counted: &ClusterKeyReply) -> Option<String> {
+    let silent = counted.nodes.iter().filter(|node| !node.answers);
+    let names = Vec::from_iter(silent.map(|node| format!("n{}", node.node_id)));
+    (counted.versions.len() > 1 && !names.is_empty()).then(|| {
+        format!(
+            "the old key is kept while a replica on {} may need it; start the node, or remove it with: aiex decommission node ID",
+            names.join(" or ")
+        )
+    })
 }
 
 fn shown(counted: &ClusterKeyReply, theme: Theme) -> String {

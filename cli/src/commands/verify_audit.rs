@@ -1,6 +1,7 @@
 //! `aiex verify audit` and `aiex prove audit`. Neither asks a cluster.
 
 mod kept_checkpoints;
+mod lost_records;
 
 use super::export_audit::OWN_KEYS;
 use super::list_audit::{NumberedRecord, shown};
@@ -15,6 +16,7 @@ use crate::present::table::{pairs, time};
 use aiex_audit::{RecordId, SignedHead, TrustedKeys, Verified, Verifier, verify_proof};
 use aiex_proto::code::ErrorCode;
 use kept_checkpoints::kept_checkpoints;
+use lost_records::LostRecords;
 use serde_json::json;
 use std::cell::RefCell;
 use std::collections::HashSet;
@@ -31,7 +33,7 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyAudit) -> Result<Exit, E
         return Ok(Exit::Done);
     }
     let mut earlier = Vec::new();
-    let (verified, uncovered) = with_export(&path, &keys, |export| {
+    let ((verified, uncovered), losses) = with_export(&path, &keys, |export| {
         let later = args
             .later_keys
             .as_ref()
@@ -42,16 +44,28 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyAudit) -> Result<Exit, E
             if args.skip_newer {
                 skip_newer(&mut kept, &export, output)?;
             }
-            earlier.extend(kept.into_iter().map(|signed| signed.head));
+            earlier.extend(kept);
         }
         let export = Verifier {
             cosigners: args.cosigners,
-            earlier: &earlier,
             ..export
         };
-        verify(&path, export)
+        let conflict = match verify(&path, &export, &earlier) {
+            Ok(found) => return Ok((found, Vec::new())),
+            Err(error) if earlier.is_empty() => return Err(error),
+            Err(error) => error,
+        };
+
+        // A quorum restore may explain the conflict. All other checkpoints must still hold.
+        let losses = lost_records::take_out(&export, &mut earlier)?;
+        if losses.is_empty() {
+            return Err(conflict);
+        }
+        let found = verify(&path, &export, &earlier)?;
+        lost_records::require_acceptance(&losses, &args.accept_loss)?;
+        Ok((found, losses))
     })?;
-    report(output, &verified, earlier.len(), &uncovered)
+    report(output, &verified, earlier.len(), &uncovered, &losses)
 }
 
 fn report(
@@ -59,6 +73,7 @@ fn report(
     verified: &Verified,
     earlier: usize,
     uncovered: &[String],
+    losses: &[LostRecords],
 ) -> Result<Exit, Error> {
     let times = verified
         .checkpoints
@@ -73,6 +88,7 @@ fn report(
     let document = json!({
         "records": verified.records, "destroyed": verified.destroyed, "logs": verified.checkpoints.len(),
         "cosigners": cosigners, "as_of_unix_ms": as_of, "earlier_checkpoints": earlier, "uncovered_files": uncovered,
+        "lost_records": losses,
     });
     output.either(&document, |theme| {
         let rows = [
@@ -94,6 +110,9 @@ fn report(
         ];
         pairs(&rows, theme)
     })?;
+    for loss in losses {
+        output.warn(&loss.to_string());
+    }
     for file in uncovered {
         output.warn(&printable(&format!(
             "{file} is not part of the signed log, and was not verified"
@@ -229,7 +248,12 @@ fn files_below(root: &Path, depth_max: Option<usize>) -> Result<Vec<PathBuf>, Er
 }
 
 /// Verifies an export, and lists the files in it that the verification did not read.
-fn verify(root: &Path, export: Verifier<'_>) -> Result<(Verified, Vec<String>), Error> {
+fn verify(
+    root: &Path,
+    export: &Verifier<'_>,
+    earlier: &[SignedHead],
+) -> Result<(Verified, Vec<String>), Error> {
+    let earlier = Vec::from_iter(earlier.iter().map(|signed| signed.head.clone()));
     let covered = RefCell::new(HashSet::from([OWN_KEYS.to_owned()]));
     let read = |path: &str| {
         covered.borrow_mut().insert(path.to_owned());
@@ -237,7 +261,8 @@ fn verify(root: &Path, export: Verifier<'_>) -> Result<(Verified, Vec<String>), 
     };
     let verified = Verifier {
         read: &read,
-        ..export
+        earlier: &earlier,
+        ..*export
     }
     .verify(|_| {})?;
     let covered = covered.into_inner();

@@ -81,6 +81,11 @@ impl<'a> WriteTx<'a> {
         }
     }
 
+    /// Returns the index of the last entry that the state below the writes has applied.
+    pub(crate) fn applied_index(&self) -> Result<u64, Error> {
+        Ok(self.below.changed_after(None)?.applied)
+    }
+
     /// Returns the changes, in key order, or the first failure.
     pub(crate) fn finish(self) -> Result<Vec<StateChange>, Error> {
         self.below.finish()?;

@@ -18,6 +18,7 @@ mod metrics;
 mod metrics_recording;
 mod node_problems;
 mod owner_routing;
+mod quorum_restore;
 mod radar;
 mod relay;
 mod relayed_stream;

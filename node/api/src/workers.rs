@@ -1,5 +1,6 @@
 //! What a node needs to run workers, and the way of a change to the session's owner.
 
+mod forgotten_tasks;
 mod pull_requests;
 mod requests;
 mod rows;

@@ -7,6 +7,7 @@ mod checkpoint;
 mod error;
 mod inclusion_proof;
 mod merkle_tree;
+mod quorum_restore;
 mod record;
 mod signed_note;
 #[cfg(test)]
@@ -18,6 +19,7 @@ pub use checkpoint::{SignedHead, TreeHead};
 pub use error::Error;
 pub use inclusion_proof::{prove, verify_proof};
 pub use merkle_tree::{Frontier, Hash, leaf_hash};
+pub use quorum_restore::{QUORUM_RESTORE, QuorumRestore, ShortenedLog};
 pub use record::{AuditRecord, ERASED, EXPIRED, Leaf, OK, RecordId, digest};
 pub use signed_note::{REPLACED_KEY, Signer, TrustedKeys};
 pub use tiles::{TILE_WIDTH, TileWriter};

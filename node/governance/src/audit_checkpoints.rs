@@ -158,11 +158,17 @@ pub(super) async fn feed_sink(services: Arc<NodeParts>, number: usize) {
 async fn send_news(
     services: &NodeParts,
     sink: usize,
-    sent: &mut HashMap<u32, u64>,
+    sent: &mut HashMap<u32, TreeHead>,
 ) -> Result<(), Refusal> {
     super::need_level(services)?;
     let mut heads = heads(services, services.journal.own_audit_logs()).await?;
-    heads.retain(|head| head.size > sent.get(&head.log).copied().unwrap_or(0));
+    // After a quorum restore a log can be shorter than its last checkpoint, or as long and different.
+    heads.retain(|head| {
+        head.size > 0
+            && sent
+                .get(&head.log)
+                .is_none_or(|last| last.root != head.root)
+    });
     if heads.is_empty() {
         // Another node may lead the logs that could not be sent.
         services.problems.set(NodeProblem::AuditSink(sink), false);
@@ -174,7 +180,7 @@ async fn send_news(
             .problems
             .set(NodeProblem::AuditSink(sink), delivered.is_err());
         delivered?;
-        sent.insert(head.log, head.size);
+        sent.insert(head.log, head.clone());
     }
     Ok(())
 }

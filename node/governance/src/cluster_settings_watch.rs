@@ -11,9 +11,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 /// Pause before a rotation is tried again that waits for other nodes, or could not go on.
 const ROTATION_PAUSE: Duration = Duration::from_secs(1);
+/// The pause grows up to this, because each try reads every session's key, and a node may be down for days.
+const ROTATION_PAUSE_MAX: Duration = Duration::from_secs(15);
 
 /// Takes every change in. Ends with the node.
 pub(crate) async fn follow(services: Arc<NodeParts>) {
@@ -100,6 +103,7 @@ async fn learn_templates(services: &NodeParts) -> Result<(), String> {
 pub(crate) async fn rotate(services: Arc<NodeParts>) {
     let journal = &services.journal;
     let mut keys = journal.cluster_keys().watch();
+    let mut waiting_since = Instant::now();
     loop {
         // Marked as seen before the work: a change during it begins it again.
         let data = keys.borrow_and_update().1.data_keys();
@@ -111,13 +115,16 @@ pub(crate) async fn rotate(services: Arc<NodeParts>) {
         if let Err(error) = &advanced {
             tracing::debug!(%error, "could not complete the next step of the encryption key rotation");
         }
+
+        let pause = (waiting_since.elapsed() / 10).clamp(ROTATION_PAUSE, ROTATION_PAUSE_MAX);
         // The store holds the other end.
-        let _changed = match advanced {
+        let have_keys_changed = match advanced {
             Ok(Rotation::Over) => keys.changed().await.is_ok(),
-            _ => tokio::time::timeout(ROTATION_PAUSE, keys.changed())
-                .await
-                .is_ok(),
+            _ => tokio::time::timeout(pause, keys.changed()).await.is_ok(),
         };
+        if have_keys_changed {
+            waiting_since = Instant::now();
+        }
     }
 }
 

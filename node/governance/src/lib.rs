@@ -10,6 +10,7 @@ pub mod call_audit;
 mod cluster_settings_watch;
 mod kms_plugin;
 pub mod legal_holds;
+mod lost_erasures;
 pub mod master_key;
 mod model_audit;
 pub mod node_keys;

@@ -9,6 +9,7 @@ pub enum NodeProblem {
     DiskFull,
     AuditSpoolFull,
     KeyService,
+    LostErasures,
     /// By its place in the settings.
     AuditSink(usize),
 }
@@ -19,6 +20,7 @@ impl NodeProblem {
             Self::DiskFull => "grow-disks",
             Self::AuditSpoolFull | Self::AuditSink(_) => "audit-log",
             Self::KeyService => "",
+            Self::LostErasures => "lost-quorum",
         }
     }
 
@@ -27,7 +29,7 @@ impl NodeProblem {
         match self {
             Self::DiskFull => Some("disk_full"),
             Self::AuditSpoolFull => Some("audit_spool_full"),
-            Self::KeyService | Self::AuditSink(_) => None,
+            Self::KeyService | Self::LostErasures | Self::AuditSink(_) => None,
         }
     }
 }
@@ -41,6 +43,9 @@ impl fmt::Display for NodeProblem {
             ),
             Self::KeyService => {
                 f.write_str("its key management service (KMS) is failing, so a restart would fail")
+            }
+            Self::LostErasures => {
+                f.write_str("it cannot make sure that erased sessions stay erased; see its log")
             }
             Self::AuditSink(number) => {
                 write!(f, "it cannot send to audit.sink[{number}]; see its log")

@@ -44,6 +44,7 @@ pub fn background_work(services: &Arc<NodeParts>) -> Vec<BoxFuture<'static, ()>>
         audit_retention::expire_old_records(parts()).boxed(),
         session_retention::retire_old_sessions(parts()).boxed(),
         crate::abandoned_copies::erase_regularly(parts()).boxed(),
+        crate::lost_erasures::repeat_after_removals(parts()).boxed(),
         master_key::follow_key_service(parts()).boxed(),
         node_keys::follow(parts()).boxed(),
     ];

@@ -53,7 +53,12 @@ pub(crate) fn accepts(state: &dyn StateTx, records: &[&[u8]]) -> bool {
 }
 
 pub(crate) fn has_batch(state: &dyn StateTx, batch: &str) -> bool {
-    state.get(&[BATCHES, batch.as_bytes()].concat()).is_some()
+    state.get(&batch_key(batch)).is_some()
+}
+
+/// The key that is there, for ever, once `batch` is in the log.
+pub(crate) fn batch_key(batch: &str) -> Vec<u8> {
+    [BATCHES, batch.as_bytes()].concat()
 }
 
 pub(crate) fn retire_data_keys(tx: &mut dyn StateTx, version: u32) -> ApplyResult {
@@ -107,7 +112,7 @@ pub(crate) fn append(tx: &mut dyn StateTx, records: &[&[u8]]) {
 
 pub(crate) fn append_once(tx: &mut dyn StateTx, batch: &str, records: &[&[u8]]) -> ApplyResult {
     if !has_batch(tx, batch) {
-        tx.put(&[BATCHES, batch.as_bytes()].concat(), &[1]);
+        tx.put(&batch_key(batch), &[1]);
         append(tx, records);
     }
     ApplyResult::Done

@@ -171,6 +171,13 @@ pub(crate) struct Head {
     pub(crate) requests: u64,
 }
 
+impl Head {
+    /// An erased session keeps its head, with a claim that no owner can reach.
+    pub(crate) const fn is_erased(&self) -> bool {
+        self.owner_epoch == u64::MAX
+    }
+}
+
 /// The kept result of a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Answered {

@@ -9,6 +9,10 @@ pub enum Error {
         "the erasure of session {session} is incomplete: its key is destroyed, but its encrypted events are still stored ({cause})"
     )]
     NotPurged { session: SessionId, cause: String },
+    #[error(
+        "the erasure of session {session} is incomplete: its key is destroyed, but the cluster's list of erasures lacks it ({cause})"
+    )]
+    ErasureNotListed { session: SessionId, cause: String },
     #[error(transparent)]
     Shard(#[from] aiex_coordinator::Error),
     /// A stored record of the session cannot be read back.
@@ -88,6 +92,7 @@ impl From<Error> for StoreError {
             | Error::Refused
             | Error::Task(_)
             | Error::ListTooSlow(_)
+            | Error::ErasureNotListed { .. }
             | Error::NotPurged { .. } => Self::Unavailable(error.to_string()),
         }
     }

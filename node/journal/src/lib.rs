@@ -8,6 +8,7 @@ mod audit_machine;
 mod change_feed;
 mod cluster_keys;
 mod entry;
+mod erasure_list;
 mod error;
 mod event_audit;
 mod fork_machine;
@@ -20,6 +21,7 @@ mod sealed_event;
 mod session_index;
 mod session_keys;
 mod session_store;
+mod shard_caches;
 mod shard_machine;
 mod snapshot_machine;
 mod text_patch;
@@ -28,5 +30,8 @@ pub use cluster_keys::ClusterKeys;
 pub use error::Error;
 pub use event_audit::files_of_call;
 pub use record_key::scope_of;
-pub use session_store::{GARBAGE_AGE, KeyUse, LoggedRecord, Rotation, SessionStore, audit_entry};
+pub use session_store::{
+    ErasureWatch, GARBAGE_AGE, GoneSessions, KeyUse, LoggedRecord, Rotation, SessionStore,
+    SurvivingState, audit_entry,
+};
 pub use shard_machine::SessionMachine;

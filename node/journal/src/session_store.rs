@@ -5,6 +5,8 @@
 mod append;
 mod audit_log;
 mod audit_resealing;
+mod erasure;
+mod erasure_watch;
 mod finding;
 mod garbage;
 mod listing;
@@ -15,18 +17,21 @@ mod rotation;
 mod shard_lists;
 mod shared_events;
 mod snapshots;
+mod surviving_state;
 mod unfinished;
 
 pub use audit_log::{LoggedRecord, audit_entry};
+pub use erasure_watch::{ErasureWatch, GoneSessions};
 pub use garbage::GARBAGE_AGE;
 pub use rotation::{KeyUse, Rotation};
+pub use surviving_state::SurvivingState;
 
 use crate::cluster_keys::ClusterKeys;
 use crate::error::Error;
 use crate::metrics as names;
 use crate::record_key;
-use crate::sealed_blob::SealedBlobs;
 use crate::session_keys::{OpenedKeys, SessionKeys};
+use crate::shard_caches::{CurrentCaches, ShardCaches};
 use aiex_coordinator::{Handle, ShardId, StateReader};
 use aiex_security::MasterKey;
 use aiex_session::{
@@ -34,14 +39,11 @@ use aiex_session::{
     SessionQuery, SessionSummary, SharingStore, StoreError, StoreFuture,
 };
 use ownership::Claims;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::Mutex;
 
 /// Locks that order this node's appends without expected number; sessions share them by their id.
 const TURNSTILES: usize = 64;
-/// Most sessions whose summary is kept at hand.
-const KEPT_SUMMARIES_MAX: u64 = 10_000;
 
 /// The feature level from which every node knows snapshots, the change feed, patches and forks that share events.
 const GROWTH_LEVEL: u32 = 4;
@@ -50,11 +52,7 @@ const GROWTH_LEVEL: u32 = 4;
 pub struct SessionStore {
     handle: Handle,
     cluster_keys: ClusterKeys,
-    keys: Arc<OpenedKeys>,
-    blobs: SealedBlobs,
-    /// Each session's line in a list, as of its `head_seq`.
-    summaries: moka::sync::Cache<SessionId, Arc<std::sync::Mutex<SessionSummary>>>,
-    indexes: std::sync::Mutex<BTreeMap<ShardId, shard_lists::KeptIndex>>,
+    caches: CurrentCaches,
     turnstiles: Vec<Mutex<()>>,
     claims: Claims,
 }
@@ -66,11 +64,8 @@ impl SessionStore {
         let cluster_keys = ClusterKeys::new(handle.clone(), master);
         Self {
             handle,
-            keys: Arc::new(OpenedKeys::new(cluster_keys.known())),
+            caches: CurrentCaches::new(cluster_keys.known()),
             cluster_keys,
-            blobs: SealedBlobs::new(),
-            summaries: moka::sync::Cache::new(KEPT_SUMMARIES_MAX),
-            indexes: std::sync::Mutex::default(),
             turnstiles: (0..TURNSTILES).map(|_| Mutex::new(())).collect(),
             claims: Claims::default(),
         }
@@ -86,6 +81,10 @@ impl SessionStore {
         &self.cluster_keys
     }
 
+    fn caches(&self) -> Arc<ShardCaches> {
+        self.caches.get(self.handle.table().removed_count())
+    }
+
     fn has_growth_formats(&self) -> bool {
         self.handle.table().feature_level >= GROWTH_LEVEL
     }
@@ -97,8 +96,9 @@ impl SessionStore {
         F: Fn(&dyn StateReader, &OpenedKeys) -> Result<T, Error> + Clone + Send + 'static,
     {
         let look = || {
-            let (read, keys) = (read.clone(), Arc::clone(&self.keys));
-            self.handle.read(shard, move |state| read(state, &keys))
+            let (read, caches) = (read.clone(), self.caches());
+            self.handle
+                .read(shard, move |state| read(state, &caches.keys))
         };
         match look().await? {
             Err(Error::KeyUnknown { .. }) => {}

@@ -118,7 +118,7 @@ fn erase(tx: &mut dyn StateTx, session: SessionId, tombstone: &[u8]) -> ApplyRes
     {
         return ApplyResult::Refused;
     }
-    if head.owner_epoch != u64::MAX {
+    if !head.is_erased() {
         tx.put(
             &record_key::head(session),
             &to_bytes(&Head {
@@ -138,7 +138,7 @@ fn erase(tx: &mut dyn StateTx, session: SessionId, tombstone: &[u8]) -> ApplyRes
 
 fn purge(tx: &mut dyn StateTx, session: SessionId) -> ApplyResult {
     let head: Option<Head> = stored(tx, &record_key::head(session));
-    if head.is_none_or(|head| head.owner_epoch != u64::MAX) {
+    if head.is_none_or(|head| !head.is_erased()) {
         return ApplyResult::Refused;
     }
     let mut result = ApplyResult::Refused;

@@ -100,6 +100,11 @@ impl DataKeys {
         self.newest.age
     }
 
+    /// The lowest version that can still be opened.
+    pub fn oldest_version(&self) -> u32 {
+        self.older.first().unwrap_or(&self.newest).age.version
+    }
+
     /// True while something may be sealed under an older one.
     pub const fn is_rotating(&self) -> bool {
         !self.older.is_empty()

@@ -104,7 +104,7 @@ impl Error {
             }
             Self::DataKeyUnknown { .. } => "try again: the keys may just have been rotated".into(),
             Self::RotationUnderWay { .. } => {
-                "wait until data under the old keys is re-encrypted; see: aiex show keys".into()
+                "wait until data under the old keys is re-encrypted on every node; see: aiex show keys".into()
             }
             Self::OtherSession => "this is a bug; please report it".into(),
             Self::RecordTooLarge { .. } => "store large contents as blobs".into(),

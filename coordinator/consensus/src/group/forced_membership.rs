@@ -1,14 +1,17 @@
 //! Makes a replica the only member of its group without asking the others, after they are lost for good.
 
+use std::sync::Arc;
+
 use aiex_placement::NodeId;
 use aiex_storage::{LogId, Vote};
 use openraft::{BasicNode, EntryPayload};
 
 use super::{Group, stores::Stores};
 use crate::{
-    Error,
-    codec::{openraft_id, stored_entry},
+    Error, StateMachine, StateReader,
+    codec::{openraft_entry, openraft_id, stored_entry},
     replica_import::durably,
+    transaction::WriteTx,
     types::{Entry, Membership},
 };
 
@@ -31,6 +34,52 @@ impl Group {
             .await;
         appended.map_err(|error| Error::Stopped(error.to_string()))?
     }
+
+    /// Runs `read` on the state that [`Group::force_sole_member`] would lead to. Nothing is written.
+    ///
+    /// A replica without a leader has not applied the end of its log, so `machine` applies those entries in memory.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] when the disk fails.
+    pub async fn read_as_sole_member<R: Send + 'static>(
+        &self,
+        machine: Arc<dyn StateMachine>,
+        read: impl FnOnce(&dyn StateReader) -> R + Send + 'static,
+    ) -> Result<R, Error> {
+        let (stores, replica) = (self.stores.clone(), self.replica.clone());
+        let work = move || {
+            replica.with(|replica| {
+                let view = replica.view();
+                let mut state = WriteTx::new(&*view);
+                let first = state.applied_index()? + 1;
+                apply_log_from(first, &stores, &*machine, &mut state)?;
+
+                let result = read(&state);
+                state.finish()?;
+                Ok(result)
+            })
+        };
+        let done = self.stores.run(work).await;
+        done.map_err(|error| Error::Stopped(error.to_string()))?
+    }
+}
+
+fn apply_log_from(
+    first: u64,
+    stores: &Stores,
+    machine: &dyn StateMachine,
+    state: &mut WriteTx<'_>,
+) -> Result<(), Error> {
+    let Stores { group, log, .. } = stores;
+    for stored in log.entries(*group, first..u64::MAX, usize::MAX)? {
+        let entry = openraft_entry(stored)?;
+        if let EntryPayload::Normal(proposals) = &entry.payload {
+            for proposal in &proposals.0 {
+                machine.apply(state, entry.log_id.index, proposal);
+            }
+        }
+    }
+    Ok(())
 }
 
 fn append_membership(stores: &Stores, node: NodeId, address: String) -> Result<(), Error> {

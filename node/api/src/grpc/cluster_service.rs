@@ -5,6 +5,7 @@
 use crate::cluster_view::{ClusterView, Vitals};
 use crate::grpc::caller::permit;
 use crate::inspection::inspect;
+use crate::quorum_restore;
 use crate::relay::{Caller, Relay};
 use crate::services::Services;
 use aiex_coordinator::NodeId;
@@ -203,24 +204,11 @@ impl Cluster for ClusterService {
             &names.join(","),
             json!({"operation": "restore_quorum", "confirmed": wanted.confirmed}),
         );
-        let cluster = &self.services.coordinator;
-        let survivors = if wanted.confirmed {
-            cluster.restore_quorum(&lost)
-        } else {
-            cluster.plan_quorum_restore(&lost)
+        let reply = match wanted.confirmed {
+            true => quorum_restore::carry_out(&self.services, &lost).await?,
+            false => quorum_restore::preview(&self.services, &lost).await?,
         };
-        let survivors = survivors
-            .await
-            .map_err(Refusal::from)?
-            .into_iter()
-            .map(|survivor| v1::SurvivingReplica {
-                shard: survivor.shard.0.into(),
-                node_id: survivor.node.to_string(),
-                last_log_index: survivor.last_log_index,
-            });
-        Ok(Response::new(v1::RestoreQuorumReply {
-            survivors: survivors.collect(),
-        }))
+        Ok(Response::new(reply))
     }
 
     async fn list_models(

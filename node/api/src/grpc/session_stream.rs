@@ -18,7 +18,7 @@ use aiex_governance::Refusal;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1;
 use aiex_security::{Permit, SessionWrite};
-use aiex_session::SessionId;
+use aiex_session::{EventStore as _, SessionId};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream, StreamExt};
@@ -71,8 +71,14 @@ pub(crate) async fn attach(
             Way::Here => {
                 let executor = open.executor.clone().map(executor_from_wire);
                 let agent = &services.agent;
-                let attached = agent.attach(&permit, session, open.last_seq, executor);
-                attached.await.map(Attached::Here).map_err(Refusal::from)
+                let attached = async {
+                    let attachment = agent
+                        .attach(&permit, session, open.last_seq, executor)
+                        .await?;
+                    refuse_if_taken_back(&services, session, &open).await?;
+                    Ok(Attached::Here(attachment))
+                };
+                attached.await
             }
             Way::There(relay) => {
                 let stream = search
@@ -100,6 +106,36 @@ pub(crate) async fn attach(
             stream.join(frames, &services.client_address, services.stopping())
         }
     })
+}
+
+/// Refuses a client that continues after an event which a quorum restore has taken back. The numbers of such events are
+/// given again, so the client would skip new events and keep showing lost ones.
+async fn refuse_if_taken_back(
+    services: &Services,
+    session: SessionId,
+    open: &v1::Open,
+) -> Result<(), Refusal> {
+    let Some(seen_unix_ms) = open.last_event_unix_ms else {
+        return Ok(());
+    };
+    let names_an_event = (1..u64::MAX).contains(&open.last_seq);
+    if !names_an_event || services.coordinator.table().removed_count() == 0 {
+        return Ok(());
+    }
+
+    let stored = services
+        .journal
+        .read(session, open.last_seq - 1, 1)
+        .await?
+        .pop();
+    if stored.is_some_and(|event| seen_unix_ms == 0 || seen_unix_ms == event.at_unix_ms) {
+        return Ok(());
+    }
+    Err(Refusal::new(
+        ErrorCode::Conflict,
+        "the session has lost its last events, because an operator restored the cluster's quorum",
+        format!("see what is left with `aiex show session {session}`, and open the session again"),
+    ))
 }
 
 /// Records each frame of the client that it may not send. On the node that took the call, whichever one denies it.

@@ -38,6 +38,9 @@ pub(super) async fn change_here(
             }
         }
     }
+    if change == Look {
+        super::forgotten_tasks::fail_if_forgotten(services, session).await?;
+    }
     if let News { news, .. } = &mut change {
         prepare_news(services, principal, session, news).await?;
     }

@@ -36,6 +36,15 @@ pub(super) async fn list(services: &Services) -> Result<Vec<StoredRow>, Refusal>
         .collect())
 }
 
+pub(super) async fn exists(services: &Services, session: SessionId) -> Result<bool, Refusal> {
+    let key = session.to_string();
+    let row = services
+        .coordinator
+        .registry_get(NAMESPACE, key.as_bytes())
+        .await?;
+    Ok(row.is_some())
+}
+
 /// Never empty: somebody in no team is a team of their own.
 pub(super) fn teams_of(services: &Services, user: &str) -> Vec<String> {
     let mut teams = Vec::from_iter(services.security.policy.teams_of(user));

@@ -179,7 +179,7 @@ impl SessionStore {
 
     async fn standing(&self, append: &Append) -> Result<SessionHead, Error> {
         let session = append.session;
-        let opened = self.keys.opened(session);
+        let opened = self.caches().keys.opened(session);
         if let (Some(keys), ExpectedSeq::Exact(head)) = (opened, append.expected) {
             // What the writer believes is judged by the shard; there is nothing to look up.
             return Ok(SessionHead {
@@ -200,7 +200,7 @@ impl SessionStore {
             }),
             (None, head) => {
                 self.cluster_keys.confirm().await?;
-                let (record, keys) = self.keys.create(session)?;
+                let (record, keys) = self.caches().keys.create(session)?;
                 let (keys, new_key) = (Arc::new(keys), Some(record));
                 Ok(SessionHead {
                     keys,
@@ -273,6 +273,7 @@ impl SessionStore {
     ) -> Result<(Vec<u8>, Outside), Error> {
         let may_patch = self.has_growth_formats();
         let outside = self
+            .caches()
             .blobs
             .move_out(&self.handle, keys, &mut event, may_patch)
             .await?;

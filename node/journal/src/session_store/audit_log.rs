@@ -9,7 +9,7 @@ use crate::error::Error;
 use crate::event_audit;
 use crate::sealed_blob::blocking;
 use crate::session_keys::{OpenedKeys, SessionKeys};
-use aiex_audit::{AuditRecord, ERASED, EXPIRED, Frontier, Leaf, RecordId};
+use aiex_audit::{AuditRecord, EXPIRED, Frontier, Leaf, RecordId};
 use aiex_coordinator::{Owner, SECURITY_LEVEL, ShardId, StateReader};
 use aiex_security::{DataKeys, Error as KeyError, random_nonce};
 use aiex_session::{Append, Seq, SessionId, SessionSummary};
@@ -18,9 +18,6 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 pub(super) const PURPOSE: &str = "audit";
-
-/// How often new forks may keep a session from being erased.
-const ERASE_REFUSALS_MAX: u32 = 8;
 
 type KeysBySession = HashMap<SessionId, Arc<SessionKeys>>;
 
@@ -102,6 +99,20 @@ impl SessionStore {
             .ok_or(Error::Refused)
     }
 
+    /// Commits a record to log 0, which no quorum restore takes back, once for each `batch`.
+    pub async fn append_to_metadata_log(
+        &self,
+        batch: &str,
+        record: &AuditRecord,
+    ) -> Result<(), Error> {
+        self.commit_sealed(None, |keys| {
+            audit_entry(keys, batch, std::slice::from_ref(record))
+        })
+        .await?
+        .then_some(())
+        .ok_or(Error::Refused)
+    }
+
     /// Commits a record that is erased with its session.
     pub async fn append_session_audit(
         &self,
@@ -124,42 +135,6 @@ impl SessionStore {
             .await?
             .then_some(())
             .ok_or(Error::KeyDestroyed { session })
-    }
-
-    /// Destroys a session's key and deletes its events; `by` says who and why. False when there never was such a session.
-    pub async fn erase(&self, session: SessionId, by: AuditRecord) -> Result<bool, Error> {
-        let record = AuditRecord {
-            action: ERASED.to_owned(),
-            ..by
-        };
-        let entry = |keys: &DataKeys| {
-            Ok(to_bytes(&Entry::Erase {
-                session: *session.as_bytes(),
-                tombstone: &seal(keys, &record, &session.to_string())?,
-            }))
-        };
-        let shard = Some(self.shard_of(session));
-        let mut refusals = 0;
-        while !self.commit_sealed(shard, &entry).await? {
-            if self.head_of(session).await? == 0 {
-                return Ok(false);
-            }
-            refusals += 1;
-            if refusals > ERASE_REFUSALS_MAX {
-                return Err(Error::Refused);
-            }
-            self.copy_into_forks(session).await?;
-        }
-        // what a failure leaves is unreadable, and goes when the erasure is repeated
-        let purge = || {
-            to_bytes(&Entry::Purge {
-                session: *session.as_bytes(),
-            })
-        };
-        if self.has_growth_formats() {
-            purge_all(session, || self.commit_record(shard, purge())).await?;
-        }
-        Ok(true)
     }
 
     /// Drops the bodies of some old records; false when none is left to drop.
@@ -279,7 +254,7 @@ impl SessionStore {
     }
 
     /// Commits what `entry` seals with the data key; once more when a rotation has retired the one that this node knew.
-    async fn commit_sealed(
+    pub(super) async fn commit_sealed(
         &self,
         shard: Option<ShardId>,
         entry: impl Fn(&DataKeys) -> Result<Vec<u8>, Error>,
@@ -313,7 +288,7 @@ pub(super) fn group_of(log: u32) -> Option<ShardId> {
     log.checked_sub(1).map(|shard| ShardId(shard as u16))
 }
 
-fn seal(keys: &DataKeys, record: &AuditRecord, subject: &str) -> Result<Vec<u8>, Error> {
+pub(super) fn seal(keys: &DataKeys, record: &AuditRecord, subject: &str) -> Result<Vec<u8>, Error> {
     let (leaf, body) = record.encode(subject, Uuid::new_v4().into_bytes());
     seal_body(keys, &leaf, &body)
 }
@@ -378,32 +353,4 @@ fn open_records(
         });
     }
     Ok(records)
-}
-
-/// Repeats a step that deletes some events, until it says that none is left.
-async fn purge_all<F: Future<Output = Result<bool, Error>>>(
-    session: SessionId,
-    mut step: impl FnMut() -> F,
-) -> Result<(), Error> {
-    let incomplete = |error: Error| Error::NotPurged {
-        session,
-        cause: error.to_string(),
-    };
-    while step().await.map_err(incomplete)? {}
-    Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn an_erasure_that_leaves_events_is_no_success() {
-        let mut steps = [Ok(true), Err(Error::Refused)].into_iter();
-        let ended = purge_all(SessionId::from_bytes([1; 16]), || {
-            std::future::ready(steps.next().unwrap())
-        })
-        .await;
-        assert!(matches!(ended, Err(Error::NotPurged { .. })));
-    }
 }

@@ -53,7 +53,11 @@ impl SessionStore {
             .filter(|shard| self.handle.check_quorum(*shard).is_ok());
         let counts =
             try_join_all(shards.map(|shard| self.handle.read(shard, change_feed::count))).await?;
-        Ok(counts.into_iter().sum::<Result<_, _>>()?)
+        let changes: Option<u64> = counts.into_iter().sum::<Result<_, _>>()?;
+
+        // A quorum restore sets a shard's count back, and later changes could bring the sum to an earlier value.
+        let removed_nodes = self.handle.table().removed_count();
+        Ok(changes.map(|changes| changes + (removed_nodes << 40)))
     }
 
     /// One page of the sessions of these shards.

@@ -69,7 +69,7 @@ impl SessionStore {
 
     /// In place, as putting something into the cache costs more than all the rest of a note's summary.
     pub(super) fn keep_summary(&self, session: SessionId, summary: SessionSummary) {
-        let kept = self.summaries.get_with(session, Arc::default);
+        let kept = self.caches().summaries.get_with(session, Arc::default);
         *kept.lock().unwrap_or_else(PoisonError::into_inner) = summary;
     }
 
@@ -82,7 +82,7 @@ impl SessionStore {
         if seq == 0 {
             return Ok(Some(SessionSummary::default()));
         }
-        let kept = self.summaries.get(&session);
+        let kept = self.caches().summaries.get(&session);
         let kept = kept.map(|kept| kept.lock().unwrap_or_else(PoisonError::into_inner).clone());
         if let Some(kept) = kept.filter(|kept| kept.head_seq == seq) {
             return Ok(Some(kept));

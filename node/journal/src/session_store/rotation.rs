@@ -4,6 +4,9 @@
 //! What is done stands in the cluster, not here: each shard knows which keys were retired, each session's key says what
 //! wraps it. So any step may be cut off, made twice, or made by another node, and the end is the same. A shard retires a
 //! key before it is searched: behind the search nothing can appear under that key.
+//!
+//! The old keys stay until every replica has followed, not only a majority: a quorum restore may continue a shard from a
+//! replica that was down during the rotation.
 
 use super::SessionStore;
 use crate::entry::{ApplyResult, Entry, Wrapped, from_bytes, to_bytes};
@@ -54,8 +57,8 @@ impl SessionStore {
         self.cluster_keys.change(rotated).await
     }
 
-    /// Wraps the sessions of the shards that this node owns anew, if a rotation is under way, and ends it when nothing
-    /// anywhere is under an old key. Audit records follow once all nodes that answer have put their own files under
+    /// Wraps the sessions of the shards that this node owns anew, if a rotation is under way, and ends it when no
+    /// replica has anything under an old key. Audit records follow once all nodes that answer have put their own files under
     /// the newest data key: `followed` is the oldest version among them.
     ///
     /// # Errors
@@ -84,6 +87,9 @@ impl SessionStore {
         if !is_ours(&LAST_WORD) {
             return Ok(Rotation::Waiting);
         }
+
+        // A quorum restore during the checks below would take back what they have seen.
+        let removed_nodes = self.handle.table().removed_count();
         if let Some(keys) = &data
             && self.records_to_reseal(keys).await?.is_some()
         {
@@ -95,6 +101,10 @@ impl SessionStore {
             if !self.handle.read(shard, is_free).await?? {
                 return Ok(Rotation::Waiting);
             }
+        }
+        let behind = self.handle.nodes_behind().await?;
+        if !behind.is_empty() || self.handle.table().removed_count() != removed_nodes {
+            return Ok(Rotation::Waiting);
         }
         let closed = |now: &KeyRing| {
             (now.old_keys() == old)
@@ -213,7 +223,8 @@ fn is_free_of(state: &dyn StateReader, old: &[KeyId]) -> Result<bool, ReadFailed
     Ok(true)
 }
 
-fn count_wrappers(state: &dyn StateReader) -> Result<BTreeMap<KeyId, u64>, ReadFailed> {
+/// Counts the sessions of a shard by the key of the cluster that wraps theirs.
+pub(crate) fn count_wrappers(state: &dyn StateReader) -> Result<BTreeMap<KeyId, u64>, ReadFailed> {
     let (mut counts, mut from) = (BTreeMap::new(), Vec::new());
     loop {
         let page = state.try_scan(record_key::WRAPPED_KEYS, &from, PAGE_KEYS)?;

@@ -32,12 +32,6 @@ impl Borrow<SessionSummary> for ListedSummary {
     }
 }
 
-#[derive(Default)]
-pub(super) struct KeptIndex {
-    removed_nodes: usize,
-    index: Arc<Mutex<SessionIndex>>,
-}
-
 /// What a shard has that its index lacks.
 struct Changes {
     position: Option<u64>,
@@ -108,7 +102,8 @@ impl SessionStore {
     }
 
     pub(super) fn drop_index(&self, shard: ShardId) {
-        self.indexes
+        self.caches()
+            .indexes
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .remove(&shard);
@@ -139,23 +134,13 @@ impl SessionStore {
         Ok(index)
     }
 
-    /// Begins anew after the removal of a node: a restored quorum may have set the feed back.
     fn index_of(&self, shard: ShardId) -> Arc<Mutex<SessionIndex>> {
-        let table = self.handle.table();
-        let removed = table
-            .nodes()
-            .iter()
-            .filter(|node| table.is_removed(node.id))
-            .count();
-        let mut indexes = self.indexes.lock().unwrap_or_else(PoisonError::into_inner);
-        let kept = indexes.entry(shard).or_default();
-        if kept.removed_nodes != removed {
-            *kept = KeptIndex {
-                removed_nodes: removed,
-                index: Arc::default(),
-            };
-        }
-        Arc::clone(&kept.index)
+        let caches = self.caches();
+        let mut indexes = caches
+            .indexes
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(indexes.entry(shard).or_default())
     }
 
     /// A list works without it, only slower: the shard may take no writes.

@@ -153,7 +153,7 @@ impl SessionStore {
         summary: &SessionSummary,
     ) -> Result<ApplyResult, Error> {
         self.cluster_keys.confirm().await?;
-        let (key, keys) = self.keys.create(header.session)?;
+        let (key, keys) = self.caches().keys.create(header.session)?;
         let keys = Arc::new(keys);
         let events = self.sealed_copies(header, payloads, &keys, 0).await?;
         let audit = self.audit_of(header, payloads, 0, Some(summary), &keys)?;

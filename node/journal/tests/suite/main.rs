@@ -4,6 +4,7 @@
 mod blobs;
 mod contract;
 mod growth;
+mod lost_erasures;
 mod node;
 mod races;
 mod restart;

@@ -286,3 +286,20 @@ async fn wait_for(
     let waited = tokio::time::timeout(LIMIT, told.wait_for(wanted)).await;
     waited.expect("news of the leader").unwrap()
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_preview_of_a_sole_member_has_its_uncommitted_entries_and_applies_none() {
+    let cluster = Cluster::start(3, 3).await;
+    cluster.add(A, "key").await;
+    let leader = cluster.leader(A, None).await;
+    cluster.isolate(leader, true);
+    let group = cluster.nodes[&leader].group(A);
+    let unanswered = tokio::time::timeout(Duration::from_millis(200), add(group, "key")).await;
+    assert!(!matches!(unanswered, Ok(Ok(_))));
+
+    let total = |state: &dyn StateReader| state.try_get(b"key").unwrap().unwrap()[0];
+    let previewed = group.read_as_sole_member(Arc::new(Counter), total).await;
+    assert_eq!(previewed.unwrap(), 2);
+    assert_eq!(group.read_local(total).await.unwrap(), 1);
+    cluster.stop().await;
+}

@@ -72,7 +72,7 @@ impl Contract {
             session_id: session_id.clone(),
             last_seq: 0,
             executor: Some(executor),
-            presence: false,
+            ..Open::default()
         };
         let prompt = Prompt {
             request_id: new_id(),
