@@ -30,10 +30,7 @@ pub(crate) fn parts(
         launcher: launcher(&config, layout.workers)
             .map_err(anyhow::Error::msg)
             .context("could not set up workers")?,
-        seeds: SeedCache {
-            directory: layout.seeds,
-            bytes_max: config.seed_bytes_max,
-        },
+        seeds: SeedCache::new(layout.seeds, config.seed_bytes_max),
         endpoint: config
             .endpoint
             .clone()

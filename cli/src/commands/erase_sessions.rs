@@ -73,7 +73,7 @@ pub(super) fn run(invocation: &Invocation, args: &EraseSessions) -> Result<Exit,
         ));
     }
     let document = json!({"user": args.user, "erased": owned.session_ids});
-    invocation.output.either(&document, |_| format!("all sessions of {user} ({count}) are erased; other people's sessions and forks, exports, workers' seeds and earlier backups are not"))?;
+    invocation.output.either(&document, |_| format!("all sessions of {user} ({count}) are erased; other people's sessions and forks, exports and earlier backups are not"))?;
     Ok(Exit::Done)
 }
 

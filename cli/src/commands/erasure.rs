@@ -70,7 +70,7 @@ pub(super) fn erase(
     let document =
         json!({"session_id": id, "erased": true, "forks": forks, "possible_forks": possible});
     invocation.output.either(&document, |_| {
-        format!("session {id} is erased; its forks, exports, workers' seeds and earlier backups are not{kept}")
+        format!("session {id} is erased; its forks, exports and earlier backups are not{kept}")
     })?;
     Ok(Exit::Done)
 }

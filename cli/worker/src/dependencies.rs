@@ -57,7 +57,7 @@ pub async fn send(
         signatures.insert(name, format!("{:.16}", hasher.finalize().to_hex()));
         all.append(&mut paths);
     }
-    if !all.is_empty() && !link.get_seed(&name_of(&signatures), None).await? {
+    if !all.is_empty() && !link.has_seed(&name_of(&signatures)).await? {
         let file = pack(root, &all, &git_directories)?;
         link.put_archive(&[name_of(&signatures)], &top, file)
             .await?;

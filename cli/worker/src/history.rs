@@ -25,7 +25,7 @@ async fn upload(
     name: String,
     pack: impl Fn(&Path) -> Result<(), aiex_forge::Error>,
 ) -> Result<(), Error> {
-    if link.get_seed(&name, None).await? {
+    if link.has_seed(&name).await? {
         return Ok(());
     }
     let scratch = tempfile::tempdir()

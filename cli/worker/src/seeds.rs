@@ -61,6 +61,13 @@ impl WorkerLink {
         Ok(())
     }
 
+    /// Says whether the cluster has a seed that this session would otherwise upload.
+    ///
+    /// The session then counts as a sender of the seed, which therefore stays when an earlier sender is erased.
+    pub(crate) async fn has_seed(&self, name: &str) -> Result<bool, Error> {
+        Ok(self.get_part(name, true).await?.is_some() && self.get_seed(name, None).await?)
+    }
+
     /// Unpacks a seed; without `into` it only looks. False when a part of it has been evicted.
     pub(crate) async fn get_seed(&self, name: &str, into: Option<&Path>) -> Result<bool, Error> {
         let Some(list) = self.get_part(name, false).await? else {

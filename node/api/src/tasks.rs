@@ -12,7 +12,7 @@
 //! | sealing of older files of projects | the services | when all are sealed |
 //! | recording of metrics, signals for the console | the services | never by themselves |
 //! | copies and expiry of footprints | the services | never by themselves |
-//! | supervision of workers | the services | never by itself |
+//! | supervision of workers, cleaning of their seeds | the services | never by itself |
 //! | call at the peer port | its answer | with the answer, or when that is dropped |
 //! | measuring the load | the services | never by itself |
 //! | refusal of a prompt | the attachment | after a second |

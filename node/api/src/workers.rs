@@ -4,6 +4,7 @@ mod forgotten_tasks;
 mod pull_requests;
 mod requests;
 mod rows;
+mod seed_cleanup;
 pub(crate) mod seeds;
 mod stop_notice;
 pub(crate) mod supervisor;

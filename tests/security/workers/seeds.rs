@@ -1,9 +1,9 @@
 //! Builds from seeds beside cold ones, and the best of several attempts.
 
-use super::{ask, command, start};
-use crate::security::harness::{Words, assert_has, items};
+use super::{ask, command, start, start_without_mix, until_state};
+use crate::security::harness::{Company, WITHIN, Words, assert_has, contents, items};
 use aiex_scripted_provider::{Script, Step};
-use aiex_tests::run_to_end;
+use aiex_tests::{run_to_end, wait_until};
 use anyhow::Result;
 use serde_json::json;
 use std::time::{Duration, SystemTime};
@@ -87,6 +87,51 @@ fn a_seeded_build_runs_the_code_of_a_cold_one_and_compiles_no_dependency_again()
             "{}: {story}",
             file.0
         );
+    }
+    Ok(())
+}
+
+/// Whether any file among the seeds of a node has `text`, or with an empty text, whether it has any.
+fn seeds_mention(company: &Company, node: usize, text: &str) -> Result<bool> {
+    let files = contents(&company.cluster.nodes[node].data_dir().join("seeds"))?;
+    Ok(files
+        .iter()
+        .any(|file| String::from_utf8_lossy(file).contains(text)))
+}
+
+#[test]
+fn an_erasure_deletes_the_sent_history_also_on_a_node_that_was_down() -> Result<()> {
+    let script = Script::of_steps([command("git log --oneline"), Step::text("Done.")]);
+    let (mut company, _model) = start_without_mix(3, script, "")?;
+    let commit = "git init -q && git add . && git -c user.name=ana -c user.email=ana@example.com commit -qm 'the first commit'";
+    run_to_end(&mut company.admin.program("sh", ["-c", commit])?)?.expect(0)?;
+    let admin = company.admin.clone();
+    let erase = |id: &str| admin.ends(0, &format!("erase session {id} --reason test --yes"));
+
+    // The second task has the same history, so it does not upload it.
+    let [first, second] = [ask(&admin, "look")?, ask(&admin, "look")?];
+    until_state(&admin, &first, "done")?;
+    until_state(&admin, &second, "done")?;
+    erase(&first)?;
+    for node in 0..3 {
+        wait_until("the first task is forgotten", WITHIN, || {
+            Ok(!seeds_mention(&company, node, &first)?)
+        })?;
+        assert!(seeds_mention(&company, node, &second)?);
+    }
+
+    company.cluster.nodes[2].kill()?;
+    wait_until("the second task is erased", WITHIN, || {
+        Ok(erase(&second).is_ok())
+    })?;
+    assert!(seeds_mention(&company, 2, "")?);
+    company.cluster.nodes[2].restart()?;
+    for node in 0..3 {
+        let workers = company.cluster.nodes[node].data_dir().join("workers");
+        wait_until("no seed and no worker's file is left", WITHIN, || {
+            Ok(!seeds_mention(&company, node, "")?
+                && contents(&workers).is_ok_and(|files| files.is_empty()))
+        })?;
     }
     Ok(())
 }

@@ -112,10 +112,11 @@ impl Workers for WorkerService {
             Caller::of(&request),
             request.into_inner(),
         );
-        let (_, project) = self.open(&permit, &given.session_id).await?;
+        let (session, project) = self.open(&permit, &given.session_id).await?;
         seeds::put(
             &self.0.services,
             &caller,
+            session,
             seeds::key(&permit.principal().user, &project, &given.name),
             given,
         )
@@ -147,6 +148,7 @@ impl Workers for WorkerService {
             seeds::get(
                 &self.0.services,
                 &caller,
+                session,
                 seeds::key(user, &summary.project, &wanted.name),
                 wanted.clone(),
             )

@@ -1,6 +1,7 @@
 //! The seed cache across nodes. An entry is sealed, serves one user in one project, and is kept on up to three nodes.
 
 use super::requests::check_enabled;
+use super::seed_cleanup;
 use crate::relay::{Caller, Relay};
 use crate::services::Services;
 use crate::tasks::computing;
@@ -8,6 +9,7 @@ use aiex_contract::background::SEED_PART_BYTES;
 use aiex_governance::{Refusal, node_keys::file_sealer};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{GetSeedRequest, PutSeedRequest, SeedPart};
+use aiex_session::SessionId;
 use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use std::time::Duration;
@@ -27,6 +29,7 @@ pub(crate) fn key(user: &str, project: &str, name: &str) -> blake3::Hash {
 pub(crate) async fn put(
     services: &Services,
     caller: &Caller,
+    session: SessionId,
     key: blake3::Hash,
     given: PutSeedRequest,
 ) -> Result<(), Refusal> {
@@ -45,9 +48,22 @@ pub(crate) async fn put(
         file_sealer(services),
         given.data.clone(),
     );
-    computing(move || cache.put(key, &sealer.seal(key.as_bytes(), &data)?))
-        .await?
-        .map_err(Refusal::internal)?;
+    let store = move || {
+        let is_same = |stored: &[u8]| {
+            sealer
+                .open(key.as_bytes(), stored)
+                .is_some_and(|plain| plain == data)
+        };
+        cache.put(
+            key,
+            &sealer.seal(key.as_bytes(), &data)?,
+            &session.to_string(),
+            is_same,
+        )
+    };
+    computing(store).await?.map_err(Refusal::internal)?;
+    seed_cleanup::forget_if_erased(services, session).await?;
+
     let copy = |relay: Relay| {
         let request = relay.request(given.clone());
         timeout(PEER_ANSWERS_WITHIN, async move {
@@ -67,20 +83,21 @@ pub(crate) async fn put(
 pub(crate) async fn get(
     services: &Services,
     caller: &Caller,
+    session: SessionId,
     key: blake3::Hash,
     wanted: GetSeedRequest,
 ) -> Result<SeedPart, Refusal> {
     let (cache, sealer) = (services.workers.seeds.clone(), file_sealer(services));
-    if let Some(data) = computing(move || sealer.open(key.as_bytes(), &cache.get(key)?)).await? {
+    let own = computing(move || sealer.open(key.as_bytes(), &cache.get(key)?)).await?;
+    if !wanted.without_data
+        && let Some(data) = own
+    {
         return Ok(SeedPart {
             exists: true,
-            data: if wanted.without_data {
-                Default::default()
-            } else {
-                data.into()
-            },
+            data: data.into(),
         });
     }
+
     let ask = |relay: Relay| {
         let request = relay.request(wanted.clone());
         timeout(PEER_ANSWERS_WITHIN, async move {
@@ -93,14 +110,26 @@ pub(crate) async fn get(
             .take(OTHER_COPIES + 1)
             .map(ask),
     );
+
+    // Who asks without data has the content itself, and skips the upload. So each copy must count that session as a sender.
+    let mut found = SeedPart::default();
+    if own.is_some() {
+        let cache = services.workers.seeds.clone();
+        let noted = computing(move || cache.note_sender(key, &session.to_string())).await?;
+        noted.map_err(Refusal::internal)?;
+        found.exists = true;
+    }
     while let Some(answer) = answers.next().await {
         if let Ok(Ok(part)) = answer
             && part.get_ref().exists
         {
-            return Ok(part.into_inner());
+            found = part.into_inner();
+            if !wanted.without_data {
+                break;
+            }
         }
     }
-    Ok(SeedPart::default())
+    Ok(found)
 }
 
 /// The other nodes, in an order that all nodes agree on for this key.

@@ -5,7 +5,6 @@
 use super::requests::webhook;
 use super::rows::{self, NAMESPACE, StoredRow};
 use crate::services::Services;
-use crate::tasks::computing;
 use aiex_contract::Obstacle;
 use aiex_contract::background::{
     BackgroundChange, BackgroundStatus, ForgeAccess, SentWork, WorkerJob, WorkerLaunch, WorkerNews,
@@ -28,7 +27,6 @@ use tokio::time::Instant;
 
 const ROUND: Duration = Duration::from_millis(500);
 const IDLE_ROUND: Duration = Duration::from_secs(3_600);
-const EVICT_EVERY: Duration = Duration::from_secs(3_600);
 /// A worker reports every second; its launcher is asked when it has missed one.
 const LATE_MS: u64 = 1_500;
 /// The last comes about six hours after the first.
@@ -39,18 +37,9 @@ const NOTHING_LOST: &str = "the files are kept: once this is fixed, continue wit
 pub(crate) async fn supervise(services: Arc<Services>) {
     tokio::join!(
         supervise_rows(&services),
-        evict_seeds(&services),
+        super::seed_cleanup::run(&services),
         super::pull_requests::follow(&services)
     );
-}
-
-/// Also after workers were turned off.
-async fn evict_seeds(services: &Services) {
-    loop {
-        let seeds = services.workers.seeds.clone();
-        computing(move || seeds.evict()).await.ok();
-        tokio::time::sleep(EVICT_EVERY).await;
-    }
 }
 
 async fn supervise_rows(services: &Services) {
