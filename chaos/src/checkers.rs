@@ -17,6 +17,7 @@ mod owners;
 mod process_exits;
 mod publication;
 mod refusals;
+mod restores;
 mod session_heads;
 mod turns;
 
@@ -90,6 +91,7 @@ pub(crate) fn judge(history: &History, terms: &Terms) -> Verdict {
         ("workers", background_tasks::check(history)),
         ("governance", governance::check(history)),
         ("publication", publication::check(history)),
+        ("restores", restores::check(history)),
         ("refusals", refusals::check(history)),
         ("endings", process_exits::check(history)),
         ("convergence", convergence::check(history, terms)),

@@ -1,6 +1,8 @@
 //! What a run saw, one JSON object a line: the calls of the workloads, what the tails delivered, what was stored in
 //! the end and which faults really happened. The checkers read nothing else, so a run can be judged again later.
 
+pub(crate) mod restores;
+
 use crate::faults::Class;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -35,6 +37,7 @@ pub(crate) enum Record {
     Published(PublishedTask),
     Charged(Charged),
     Governance(Governance),
+    Restore(restores::RestoreRound),
     Ended(Ended),
     Settled(Settled),
     Bite(Bite),
@@ -282,6 +285,7 @@ pub(crate) struct History {
     pub(crate) published: Vec<PublishedTask>,
     pub(crate) charged: Vec<Charged>,
     pub(crate) governance: Vec<Governance>,
+    pub(crate) restores: Vec<restores::RestoreRound>,
     pub(crate) ended: Vec<Ended>,
     pub(crate) settled: Vec<Settled>,
     pub(crate) bites: Vec<Bite>,
@@ -304,6 +308,7 @@ impl History {
             Record::Published(item) => self.published.push(item),
             Record::Charged(item) => self.charged.push(item),
             Record::Governance(item) => self.governance.push(item),
+            Record::Restore(item) => self.restores.push(item),
             Record::Ended(item) => self.ended.push(item),
             Record::Settled(item) => self.settled.push(item),
             Record::Bite(item) => self.bites.push(item),

@@ -1,6 +1,7 @@
 //! One run from its empty folder to its verdict: start, disturb, heal, read back, judge.
 
 mod fault_driver;
+mod restores;
 
 use crate::cluster::{Cluster, Setup};
 use crate::cluster_probe::{self, Grounds, Lookout};
@@ -93,10 +94,10 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
                 + &turns::node_config()
                 + background_tasks::NODE_CONFIG
                 + forge.as_ref().map_or("", |it| &it.node_config)
-                + if order.scenario.work == Work::Governance {
-                    governance::NODE_CONFIG
-                } else {
-                    ""
+                + match order.scenario.work {
+                    Work::Governance => governance::NODE_CONFIG,
+                    Work::Restores => restores::NODE_CONFIG,
+                    _ => "",
                 },
         },
     )?;
@@ -119,6 +120,7 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
     run.wait_until_whole().context("the cluster did not form")?;
     let count = match order.scenario.work {
         Work::Notes => SESSIONS,
+        Work::Restores => 0,
         Work::Turns | Work::Calls | Work::Workers | Work::Governance | Work::Publication => 0,
     };
     let make = cluster_probe::create_sessions(run.lookout.client(0), count);
@@ -128,6 +130,7 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
         Work::Turns => run.disturb_turns(&token, turns::script())?,
         Work::Governance => run.disturb_governance(&token)?,
         Work::Publication => run.disturb_publication(&token, &forge.context("no forge")?)?,
+        Work::Restores => restores::disturb(&mut run, &token)?,
         Work::Calls => run.disturb_calls(&token)?,
         Work::Workers => run.disturb_workers(&token)?,
     }

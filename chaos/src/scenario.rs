@@ -36,6 +36,8 @@ pub(crate) enum Work {
     Governance,
     /// One task after the other; the owner is killed on its way to a pull request.
     Publication,
+    /// Notes, erasures, key rotations and backups, around quorum restores from a replica that is behind.
+    Restores,
 }
 
 const BEYOND_THREE: &[(Class, usize)] = &[
@@ -189,6 +191,15 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
         work: Work::Publication,
     },
     Scenario {
+        name: "restores",
+        about: "shards lose their majority and continue from a stale replica, amid backups, rotations and erasures",
+        nodes: 5,
+        seconds: 240,
+        faults: &[(Class::KillTwo, 2)],
+        notes: 0,
+        work: Work::Restores,
+    },
+    Scenario {
         name: "short",
         about: "kills, a pause and a partition, brief enough for CI",
         nodes: 5,
@@ -220,6 +231,7 @@ impl Scenario {
                 | Work::Calls
                 | Work::Workers
                 | Work::Governance
+                | Work::Restores
                 | Work::Publication => 0,
             },
             replicas: 3,

@@ -7,6 +7,7 @@ pub(crate) mod governance;
 pub(crate) mod lists;
 pub(crate) mod notes;
 pub(crate) mod publication;
+pub(crate) mod restores;
 pub(crate) mod session_heads;
 pub(crate) mod turns;
 
