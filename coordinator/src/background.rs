@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::task::JoinSet;
 
 use crate::{
-    Config, blob_repair, clone_watch, disk_maintenance, local_node::LocalNode,
+    Config, blob_repair, clock, clone_watch, disk_maintenance, local_node::LocalNode,
     membership_reconciler::MembershipReconciler, placement_loop, quota,
     replica_reconciler::ReplicaReconciler,
 };
@@ -21,6 +21,13 @@ pub(crate) fn spawn_background_tasks(local: &Arc<LocalNode>, config: &Config) ->
     tasks.spawn(quota::refresh_leases(Arc::clone(local)));
     tasks.spawn(quota::run_ledger_clock(Arc::clone(local)));
     tasks.spawn(disk_maintenance::scrub(Arc::clone(local)));
+    tasks.spawn(clock::keep_comparing(Arc::clone(local)));
+    if config.simulated.is_none() {
+        tasks.spawn(clock::keep_saving(
+            Arc::clone(local),
+            config.data_dir.clone(),
+        ));
+    }
     if local.peers.is_some() {
         tasks.spawn(crate::leadership_transfer::defer_elections_while_draining(
             Arc::clone(local),

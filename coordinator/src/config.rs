@@ -6,7 +6,7 @@ use aiex_consensus::{PeerSecurity, RaftTiming};
 use aiex_membership::{GossipKeys, Transport, WallClock};
 use aiex_storage::{LogStore, RocksDbLimits, StateStore};
 
-use crate::Restore;
+use crate::{Restore, TimeOfDay};
 
 /// Configuration of [`crate::Coordinator`].
 #[derive(Clone, Debug)]
@@ -33,6 +33,8 @@ pub struct Config {
     pub restore: Option<Restore>,
     /// Why an empty directory must not become a new cluster; it may still join one, or be restored.
     pub sign_of_earlier_cluster: Option<String>,
+    /// The machine's clock.
+    pub time_of_day: TimeOfDay,
     /// What a simulation puts in the place of the machine.
     pub simulated: Option<Simulated>,
 }
@@ -71,6 +73,7 @@ impl Config {
             peers: None,
             restore: None,
             sign_of_earlier_cluster: None,
+            time_of_day: TimeOfDay::default(),
             simulated: None,
         }
     }

@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use crate::{
     Config, Error, Handle,
     background::{BackgroundTasks, spawn_background_tasks},
-    leadership_transfer,
+    clock, leadership_transfer,
     peer_requests::PeerRequests,
     quota,
     startup::{PeerPort, Startup},
@@ -69,6 +69,7 @@ impl Coordinator {
             }
             // Known before the first request comes.
             quota::refresh_limits(&local).await?;
+            clock::compare_clocks(&local).await;
             let background_tasks = spawn_background_tasks(&local, &config);
             let shards = local.table().shard_count();
             tracing::info!(node = %local.node, cluster = %local.cluster, shards, "started this node's Raft groups");
@@ -84,6 +85,11 @@ impl Coordinator {
                 },
             ))
         })
+    }
+
+    /// Returns the cluster's time, as [`Handle::clock`] does.
+    pub fn clock(&self) -> &crate::ClusterClock {
+        self.handle.clock()
     }
 
     /// Returns the shards that this start restored empty because the backup lacks them, by their numbers in the backup.

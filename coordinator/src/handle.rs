@@ -14,7 +14,7 @@ use tokio::sync::{mpsc, watch};
 use uuid::Uuid;
 
 use crate::{
-    Error,
+    ClusterClock, Error,
     backup::{self, BackupLink, BackupScope},
     blobs::Blobs,
     leadership_transfer,
@@ -35,6 +35,7 @@ pub struct Handle {
 struct HandleState {
     node: NodeId,
     cluster: Uuid,
+    clock: ClusterClock,
     // Outlives the node, so that whoever holds the handle can still say where a key belongs.
     table: watch::Receiver<Arc<PlacementTable>>,
     // Taken at shutdown, so that a handle kept somewhere does not keep the databases open.
@@ -69,6 +70,7 @@ impl Handle {
             inner: Arc::new(HandleState {
                 node: local.node,
                 cluster: local.cluster,
+                clock: local.clock.clone(),
                 table: local.watch_table(),
                 open: RwLock::new(Some(local)),
             }),
@@ -83,6 +85,11 @@ impl Handle {
     /// Returns the id of the cluster, chosen when it was founded.
     pub fn cluster_id(&self) -> Uuid {
         self.inner.cluster
+    }
+
+    /// Returns the cluster's time, which the node uses instead of its machine's clock.
+    pub fn clock(&self) -> &ClusterClock {
+        &self.inner.clock
     }
 
     /// Returns the committed placement table, as far as this node knows.

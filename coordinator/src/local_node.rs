@@ -16,7 +16,7 @@ use aiex_storage::GroupId;
 use tokio::sync::watch;
 
 use crate::{
-    Error,
+    ClusterClock, Error,
     blobs::BlobStatus,
     coordinator::blocking,
     group_factory::{Bootstrap, GroupFactory, METADATA},
@@ -43,6 +43,7 @@ pub(crate) struct LocalNode {
     pub(crate) group_factory: GroupFactory,
     pub(crate) metadata: Arc<Group>,
     pub(crate) peers: Option<Peers>,
+    pub(crate) clock: ClusterClock,
     pub(crate) views: RemoteReads,
     pub(crate) remote_leaders: RemoteLeaders,
     pub(crate) silent_nodes: SilentNodes,
@@ -71,6 +72,7 @@ impl LocalNode {
         metadata: Arc<Group>,
         peers: Option<Peers>,
         table: watch::Sender<Arc<PlacementTable>>,
+        clock: ClusterClock,
     ) -> Self {
         Self {
             node,
@@ -84,6 +86,7 @@ impl LocalNode {
             queries: OnceLock::new(),
             changing_replicas: tokio::sync::Mutex::default(),
             peers,
+            clock,
             views: RemoteReads::default(),
             blob_status: BlobStatus::default(),
             quota: Arc::default(),

@@ -7,7 +7,7 @@ use aiex_placement::{NodeFacts, NodeId, PlacementTable, ShardId};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{Error, backup::BlobMark, report::NodeReport};
+use crate::{Error, backup::BlobMark, clock::ToldTime, report::NodeReport};
 
 /// A request to another node; idempotent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -54,6 +54,8 @@ pub(crate) enum PeerRequest {
     Query { shard: ShardId },
     /// Makes the receiver the only member of a shard whose majority was removed. For nodes of feature level 6.
     RestoreQuorum { shard: ShardId },
+    /// Asks what the receiver's clock shows. From release 0.6.0.
+    Time,
 }
 
 /// A read of a state that does not change between `Begin` and `End`.
@@ -105,6 +107,7 @@ pub(crate) enum PeerResponse {
     },
     /// To any request of a node of feature level 6 that this table has removed.
     Removed(Box<PlacementTable>),
+    Time(ToldTime),
 }
 
 /// What a node gets that has just joined.

@@ -155,6 +155,7 @@ async fn handle(
             lead_alone(local, shard).await?;
             PeerResponse::Done
         }
+        PeerRequest::Time => PeerResponse::Time(local.clock.tell()),
         PeerRequest::Report => PeerResponse::Report(Box::new(local.report())),
     };
     Ok((head, Bytes::new()))

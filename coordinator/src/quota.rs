@@ -7,6 +7,7 @@ mod admission;
 mod lease_refresh;
 mod ledger_clock;
 mod ledger_state;
+mod periods;
 mod running_sums;
 
 use std::{sync::Arc, time::Duration};
@@ -16,7 +17,7 @@ use aiex_quota::{
 };
 use bytes::Bytes;
 
-pub(crate) use admission::Admission;
+pub(crate) use admission::{Admission, now_us};
 pub(crate) use lease_refresh::{refresh_leases, refresh_limits, watch_limits};
 pub(crate) use ledger_clock::run_ledger_clock;
 pub(crate) use ledger_state::{QuotaEntry, apply, read_usage};
@@ -94,22 +95,6 @@ impl Quota {
     pub async fn remove_limit(&self, key: &[u8]) -> Result<(), Error> {
         let key = key.to_vec();
         change(&self.handle.local()?, LedgerCommand::Remove { key }).await
-    }
-
-    /// Begins the period `period` of a budget: nothing is spent any more. A period that has begun does not begin again, so
-    /// that any node may say it.
-    ///
-    /// # Errors
-    /// [`Error::Quota`] if there is no such budget; those of [`Handle::propose`].
-    pub async fn begin_period(&self, key: &[u8], period: u64) -> Result<(), Error> {
-        let reset = LedgerCommand::Reset {
-            key: key.to_vec(),
-            period,
-        };
-        match change(&self.handle.local()?, reset).await {
-            Err(Error::Quota(aiex_quota::Error::Stale)) => Ok(()),
-            done => done,
-        }
     }
 
     /// Returns every limit and how it is used, in the order of the keys.

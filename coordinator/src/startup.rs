@@ -219,6 +219,7 @@ impl<'a> Startup<'a> {
             metadata,
             peers,
             table,
+            crate::ClusterClock::open(self.config).await?,
         );
         local.learn_addresses();
         start_shards(&local, is_new.then_some(first_voter)).await?;

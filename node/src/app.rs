@@ -8,7 +8,7 @@ use crate::first_token::FirstTokens;
 use crate::security::{self, NodeSecrets};
 use crate::shutdown::{self, StopSignals};
 use crate::{llm_gateway, open_files, peer_settings, restore, tasks};
-use aiex_agent::{Agent, Clock, Dependencies, SystemClock};
+use aiex_agent::{Agent, Dependencies};
 use aiex_api::{ClientTls, Life, Operations, Services};
 use aiex_budget::Budgets;
 use aiex_context::WorkspaceStore;
@@ -85,7 +85,7 @@ impl App {
         let (handle, coordinator) =
             start_coordinator(&config, &first_tokens, &ports, restore.clone(), keys, raft).await?;
         let workers = crate::workers::parts(&config, ports.clients.local_addr()?)?;
-        let workspaces = open_context(&config, &layout).await?;
+        let workspaces = open_context(&config, &layout, &handle).await?;
         let secured = security::open(&config, &handle, keys, &workspaces).await?;
         let (journal, tokens, security) = (secured.journal, secured.tokens, secured.security);
         let restored = restore.filter(|_| handle.node_id() == FOUNDER);
@@ -97,7 +97,7 @@ impl App {
 
         let gateway = llm_gateway::gateway(config.llm, &workspaces, &budgets, &security)?;
         let (kept, ours, known) = (journal.clone(), gateway.clone(), workspaces.clone());
-        let mut parts = Dependencies::new(config.agent, kept, ours, known, Arc::new(SystemClock))?;
+        let mut parts = Dependencies::new(config.agent, kept, ours, known, agent_clock(&handle))?;
         parts.enforcer = Some(security.policy.clone());
         let agent = Agent::new(in_cluster(parts, &handle));
         let awaits_copies =
@@ -283,6 +283,11 @@ fn client_tls(config: &NodeConfig) -> Result<Option<ClientTls>, aiex_api::Error>
         .transpose()
 }
 
+fn agent_clock(handle: &Handle) -> Arc<dyn aiex_agent::Clock> {
+    let clock = handle.clock().clone();
+    Arc::new(move || clock.now_unix_ms())
+}
+
 /// Tells the agent what it needs to know of the cluster.
 fn in_cluster(dependencies: Dependencies, handle: &Handle) -> Dependencies {
     let (shards, cluster) = (handle.clone(), handle.clone());
@@ -327,21 +332,25 @@ async fn start_coordinator(
     Ok((handle, coordinator))
 }
 
-async fn open_context(config: &Config, layout: &DataDir) -> anyhow::Result<Arc<WorkspaceStore>> {
+async fn open_context(
+    config: &Config,
+    layout: &DataDir,
+    handle: &Handle,
+) -> anyhow::Result<Arc<WorkspaceStore>> {
     let config = aiex_context::Config {
         dir: layout.workspaces.clone(),
         ..config.workspaces.clone()
     };
     let store = tokio::task::spawn_blocking(move || WorkspaceStore::open(config)).await?;
-    Ok(Arc::new(store.context(
-        "could not open the store of uploaded project files",
-    )?))
+    let store = store.context("could not open the store of uploaded project files")?;
+    let clock = handle.clock().clone();
+    store.date_with(move || clock.now());
+    Ok(Arc::new(store))
 }
 
 async fn open_budgets(handle: &Handle, journal: PathBuf) -> anyhow::Result<Budgets> {
     let handle = handle.clone();
-    let now = Arc::new(|| SystemClock.now_unix_ms());
-    let open = move || Budgets::open(handle, now, &journal);
+    let open = move || Budgets::open(handle, &journal);
     let opened = tokio::task::spawn_blocking(open).await?;
     opened.context("could not open the model usage log")
 }

@@ -2,9 +2,9 @@
 
 use crate::config::ClusterConfig;
 use crate::secrets;
-use aiex_agent::{Clock, SystemClock};
 use aiex_audit::AuditRecord;
 use aiex_audit_trail::AuditTrail;
+use aiex_coordinator::ClusterClock;
 use aiex_coordinator::{GossipKeys, NodeCertificates, PeerTls};
 use aiex_llm::SecretRef;
 use aiex_security::ClusterSecrets;
@@ -64,7 +64,7 @@ impl ClusterSecretWatch {
     }
 
     /// Ends at once without `cluster.previous_secret`: a secret that changes alone would cut the node off.
-    pub(crate) async fn follow(self, trail: Arc<AuditTrail>) {
+    pub(crate) async fn follow(self, trail: Arc<AuditTrail>, clock: ClusterClock) {
         let (mut last, mut told) = (None, None);
         while self.previous.is_some() {
             tokio::time::sleep(LOOK_EVERY).await;
@@ -79,7 +79,7 @@ impl ClusterSecretWatch {
                 continue;
             }
             match found {
-                Ok(found) => self.hold(found, &trail),
+                Ok(found) => self.hold(found, &trail, &clock),
                 Err(reason) if told != last => {
                     tracing::warn!(
                         reason,
@@ -92,13 +92,13 @@ impl ClusterSecretWatch {
         }
     }
 
-    fn hold(&self, found: ClusterSecrets, trail: &AuditTrail) {
+    fn hold(&self, found: ClusterSecrets, trail: &AuditTrail, clock: &ClusterClock) {
         let [secret, previous] = found.fingerprints();
         if self.held.borrow().fingerprints() == [secret, previous] {
             return;
         }
         tracing::info!(secret, previous, "the cluster's secrets have changed");
-        let mut record = AuditRecord::new("cluster_secret.changed", SystemClock.now_unix_ms());
+        let mut record = AuditRecord::new("cluster_secret.changed", clock.now_unix_ms());
         secret.clone_into(&mut record.resource);
         record.add(json!({"previous": previous}));
         trail.note(record);

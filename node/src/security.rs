@@ -4,7 +4,6 @@ use crate::cluster_secret_watch::ClusterSecretWatch;
 use crate::config::{Config, ConfigError};
 use crate::data_dir::DataDir;
 use crate::secrets;
-use aiex_agent::{Clock, SystemClock};
 use aiex_audit::AuditRecord;
 use aiex_audit_trail::{AuditTrail, CheckpointSink};
 use aiex_context::WorkspaceStore;
@@ -76,11 +75,7 @@ pub(crate) async fn open(
         {
             journal.cluster_keys().accept_master(Arc::new(staged));
         }
-        let tokens = Arc::new(TokenDirectory::new(
-            handle.clone(),
-            Arc::clone(&journal),
-            Arc::new(SystemClock),
-        ));
+        let tokens = Arc::new(TokenDirectory::new(handle.clone(), Arc::clone(&journal)));
         let trail = Arc::new(AuditTrail::open(
             &config.audit,
             layout.audit_spool,
@@ -141,7 +136,7 @@ pub(crate) fn record_start(
     restored: Option<&Restore>,
     coordinator: &Coordinator,
 ) {
-    let record = |action| AuditRecord::new(action, SystemClock.now_unix_ms());
+    let record = |action| AuditRecord::new(action, coordinator.clock().now_unix_ms());
     if let Some(restore) = restored {
         tracing::warn!(
             "restored the backup, so later changes are undone: revoke tokens and erase sessions again, repeat changes to holds, policy, budgets and keys, and start a new audit sink"

@@ -107,7 +107,8 @@ fn collect_garbage(services: &Services) {
             readings.truncate(READINGS_KEPT);
             readings.push_front(SystemTime::now());
             let hour = turn_of_week(SystemTime::now(), HOURS_OF_WEEK);
-            if done.replace(hour) == Some(hour) {
+            // The machine gives blobs their times, so a young one may look old after its clock was wrong.
+            if done.replace(hour) == Some(hour) || !handle.clock().has_been_right_for(GARBAGE_AGE) {
                 continue;
             }
             let due = (0..handle.table().shard_count()).map(ShardId);
@@ -153,12 +154,16 @@ const FIRST_SWEEP_AFTER: Duration = Duration::from_secs(60);
 /// Drops projects' files that were not used for long. Owner: the services. Ends: with the node.
 fn sweep_workspaces(services: &Services, every: Duration) {
     let (stopping, store) = (services.stopping.clone(), Arc::clone(&services.workspaces));
+    let clock = services.coordinator.clock().clone();
     let sweeping = async move {
         let mut ticks = interval_at(Instant::now() + FIRST_SWEEP_AFTER, every);
         loop {
             ticks.tick().await;
+            let Some(now) = clock.retention_time() else {
+                continue;
+            };
             let store = Arc::clone(&store);
-            match tokio::task::spawn_blocking(move || store.sweep(SystemTime::now())).await {
+            match tokio::task::spawn_blocking(move || store.sweep(now)).await {
                 Ok(Ok(0)) => {}
                 Ok(Ok(files)) => tracing::info!(files, "removed unused project files"),
                 Ok(Err(error)) => {
@@ -225,7 +230,10 @@ fn set_replicas(services: &Services, count: usize) {
 /// Takes a new secret of the cluster from its file. Owner: the services. Ends: with the node.
 fn follow_cluster_secret(services: &Services, secrets: Option<ClusterSecretWatch>) {
     if let Some(secrets) = secrets {
-        let following = secrets.follow(Arc::clone(&services.security.trail));
+        let following = secrets.follow(
+            Arc::clone(&services.security.trail),
+            services.coordinator.clock().clone(),
+        );
         services.tracker.spawn(
             services
                 .stopping

@@ -50,6 +50,8 @@ pub struct LimitUsage {
     pub held: u64,
     /// Most that the nodes' floors hold together; rates only.
     pub owned: u64,
+    /// The period that was begun last, or 0 before the first; budgets only.
+    pub period: u64,
     /// Spent in this period; budgets only.
     pub spent: u64,
     /// Held by processes that ended without a report; budgets only.

@@ -225,7 +225,7 @@ fn no_ledger() -> Error {
 }
 
 /// Microseconds of a clock that goes on while the machine is suspended: a lease must not outlast that.
-pub(super) fn now_us() -> u64 {
+pub(crate) fn now_us() -> u64 {
     #[cfg(target_os = "linux")]
     let now = clock_gettime(ClockId::Boottime);
     // macOS counts sleep in this one

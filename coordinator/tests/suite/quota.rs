@@ -231,7 +231,7 @@ async fn a_restart_forgets_nothing_of_a_budget() {
     spent(&handle, 600).await;
     // A new period forgets it, once however often it is said.
     for _ in 0..2 {
-        quota.begin_period(b"team/money", 7).await.unwrap();
+        quota.begin_period(b"team/money", 7, 0).await.unwrap();
     }
     spent(&handle, 0).await;
     quota.remove_limit(b"team/money").await.unwrap();

@@ -8,7 +8,13 @@ pub trait Clock: Send + Sync + 'static {
     fn now_unix_ms(&self) -> i64;
 }
 
-/// The machine's clock.
+impl<F: Fn() -> i64 + Send + Sync + 'static> Clock for F {
+    fn now_unix_ms(&self) -> i64 {
+        self()
+    }
+}
+
+/// The machine's clock. A node gives its agent the cluster's time instead.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct SystemClock;
 

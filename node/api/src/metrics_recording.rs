@@ -2,7 +2,6 @@
 
 use crate::services::Services;
 use aiex_coordinator::{Liveness, NodeState};
-use aiex_governance::now_unix_ms;
 use aiex_recent_metrics::{Condition, SAMPLE_S, Sampler};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,19 +12,20 @@ const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// Ends with the node, after a last sample.
 pub(crate) async fn record(services: Arc<Services>) {
     let mut sampler = Sampler::default();
-    let mut sampled_s = now_unix_ms() / 1000;
-    services
-        .recent
-        .note(now_unix_ms(), format!("{} started", services.node_id()));
+    let mut sampled_s = services.now_unix_ms() / 1000;
+    services.recent.note(
+        services.now_unix_ms(),
+        format!("{} started", services.node_id()),
+    );
     loop {
         let is_last = tokio::time::timeout(LOOK_EVERY, services.stopping.cancelled())
             .await
             .is_ok();
-        let now_s = now_unix_ms() / 1000;
+        let now_s = services.now_unix_ms() / 1000;
         if !is_last {
             services
                 .recent
-                .observe(now_unix_ms(), conditions(&services));
+                .observe(services.now_unix_ms(), conditions(&services));
             if now_s / SAMPLE_S == sampled_s / SAMPLE_S {
                 continue;
             }

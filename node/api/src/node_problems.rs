@@ -1,4 +1,4 @@
-//! Watches this node's disk and audit spool.
+//! Watches this node's disk, audit spool and clock.
 
 use crate::services::{Life, Services};
 use aiex_governance::NodeProblem;
@@ -16,6 +16,7 @@ pub(crate) async fn check_regularly(services: Arc<Services>) {
     let mut is_full = false;
     loop {
         tokio::time::sleep(CHECK_EVERY).await;
+        problems.set_clock(services.coordinator.clock().problem());
         if let Ok(disk) = services.coordinator.disk_space().await {
             is_full = disk.available < FREE_BYTES_MIN * if is_full { 2 } else { 1 };
             problems.set(NodeProblem::DiskFull, is_full);

@@ -3,7 +3,7 @@
 use crate::services::Services;
 use aiex_audit::{QuorumRestore, ShortenedLog};
 use aiex_coordinator::{Error as ShardError, NodeId, ShardId, Survivor};
-use aiex_governance::{Refusal, call_audit, now_unix_ms};
+use aiex_governance::{Refusal, call_audit};
 use aiex_journal::SurvivingState;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{RestoreQuorumReply, SurvivingReplica};
@@ -78,7 +78,7 @@ async fn plan_shard(services: &Services, survivor: Survivor) -> Result<PlannedSh
     }
 
     let blocked_since_unix_ms = match services.coordinator.check_quorum(survivor.shard) {
-        Err(ShardError::ShardDown { since, .. }) => Some(now_unix_ms() - since.as_millis() as i64),
+        Err(ShardError::ShardDown { since, .. }) => Some(services.now_unix_ms() - since.as_millis() as i64),
         _ => None,
     };
     Ok(PlannedShard {
@@ -118,7 +118,7 @@ async fn record(services: &Services, shards: &[PlannedShard]) -> Result<(), Refu
 async fn repeat_erasures(services: &Services, shard: ShardId) {
     while let Err(error) = services
         .journal
-        .repeat_lost_erasures(shard, now_unix_ms())
+        .repeat_lost_erasures(shard, services.now_unix_ms())
         .await
     {
         tracing::debug!(%shard, %error, "could not repeat the shard's erasures yet");

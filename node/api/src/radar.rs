@@ -7,7 +7,7 @@ pub(crate) mod report;
 use crate::services::Services;
 use aiex_agent::PolicyEnforcer as _;
 use aiex_contract::PathRule;
-use aiex_governance::{Refusal, now_unix_ms};
+use aiex_governance::Refusal;
 use aiex_policy::{AccessKind, PolicyDecision};
 use aiex_radar::FootprintBoard;
 use aiex_session::{EventStore as _, SessionId, SessionSummary, StoreError};
@@ -32,12 +32,9 @@ pub struct RadarMemory {
 
 impl RadarMemory {
     /// Empties the footprint of a session's worker, whose changes were taken, merged or given up.
-    pub(crate) fn clear_worker(&self, session: SessionId) {
+    pub(crate) fn clear_worker(&self, session: SessionId, now_unix_ms: i64) {
         self.board.send_modify(|board| {
-            board.clear(
-                |it| it.key.executor_id == session.to_string(),
-                now_unix_ms(),
-            );
+            board.clear(|it| it.key.executor_id == session.to_string(), now_unix_ms);
         });
     }
 
@@ -85,7 +82,7 @@ async fn live_summary(
 ) -> Result<Option<SessionSummary>, Refusal> {
     match services.journal.summary(session).await {
         Ok(mut summary) if summary.state() != "archived" => {
-            summary.access.expire(now_unix_ms());
+            summary.access.expire(services.now_unix_ms());
             Ok(Some(summary))
         }
         Ok(_) | Err(StoreError::NotFound) => {
@@ -109,7 +106,9 @@ pub(crate) async fn sweep_regularly(services: Arc<Services>) {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .clear();
-        radar.board.send_modify(|board| board.expire(now_unix_ms()));
+        radar
+            .board
+            .send_modify(|board| board.expire(services.now_unix_ms()));
         let sessions = radar.board.borrow().sessions();
         forget_ended(services, sessions).await;
     }

@@ -129,7 +129,7 @@ impl Services {
         let derived = crate::grpc::caller::derived_session_id(user, request_id)?;
         let session = self
             .journal
-            .id_for_request(derived, aiex_governance::now_unix_ms())
+            .id_for_request(derived, self.now_unix_ms())
             .await?;
         self.peers.check_quorum(self.journal.shard_of(session))?;
         Ok(session)

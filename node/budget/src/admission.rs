@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use aiex_coordinator::Reserved;
 use aiex_llm::{Bill, ErrorKind, Intent, Meter, Outcome, Reservation};
 use futures_util::{FutureExt, future::BoxFuture};
+use tokio::time::Instant;
 
 use crate::{
     Budgets, Error, Figures, Measure, Name, Row, Subject,
@@ -20,7 +21,10 @@ use crate::{
 
 /// How long an attempt waits for the ledger, or for a little to come back.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// The same while a lower output limit is still to be tried.
+/// How long an attempt goes on trying while others merely hold what it needs, and the pause between two tries.
+const RESERVED_PATIENCE: Duration = Duration::from_secs(4);
+const RESERVED_PAUSE: Duration = Duration::from_millis(250);
+/// How long it waits while a lower output limit is still to be tried.
 const SHORT_PATIENCE: Duration = Duration::from_secs(1);
 /// The budgets of which a shorter answer needs less.
 const OF_OUTPUT: [Measure; 2] = [Measure::Money, Measure::OutputTokens];
@@ -67,7 +71,7 @@ impl Budgets {
             _ => return,
         }
         let row = Row {
-            day: day_number((self.inner.now_unix_ms)()),
+            day: day_number(self.inner.clock.now_unix_ms()),
             user: user.to_owned(),
             team,
             model: route.to_owned(),
@@ -104,7 +108,7 @@ impl Budgets {
         let quote = Quote::new(price.unwrap_or_default(), &intent);
         let (reserved, output_limit) = self.reserve_most(&intent, &names, &quote).await?;
         let row = Row {
-            day: day_number((self.inner.now_unix_ms)()),
+            day: day_number(self.inner.clock.now_unix_ms()),
             user: intent.payer.user,
             team: team.unwrap_or_default().to_owned(),
             model: intent.model,
@@ -201,9 +205,21 @@ impl Budgets {
         wanted: &[(Vec<u8>, u64)],
         intent: &Intent,
     ) -> Result<Reserved, aiex_llm::Error> {
-        match self.inner.cluster.quota().reserve(wanted, PATIENCE).await {
-            Ok(reserved) => Ok(reserved),
-            Err(error) => Err(self.refused(error.into(), &intent.target).await),
+        let cluster = &self.inner.cluster;
+        let give_up_at = Instant::now() + cluster.stretched(RESERVED_PATIENCE);
+        loop {
+            let error = match cluster.quota().reserve(wanted, PATIENCE).await {
+                Ok(reserved) => return Ok(reserved),
+                Err(error) => Error::from(error),
+            };
+            let Some(limited) = self.limited(&error, wanted, &intent.target).await else {
+                return Err(to_llm(&error, None));
+            };
+            // A node gives back what it does not need, but that takes it a few writes to the ledger.
+            if !limited.is_only_reserved() || Instant::now() >= give_up_at {
+                return Err(to_llm(&error, Some(limited)));
+            }
+            tokio::time::sleep(RESERVED_PAUSE).await;
         }
     }
 
@@ -232,24 +248,28 @@ impl Budgets {
         left.into_iter().min()
     }
 
-    /// Says which budget it was, and how it stands as far as this node knows.
-    async fn refused(&self, error: Error, target: &str) -> aiex_llm::Error {
-        let Error::UsedUp { name, retry_after } = &error else {
-            return to_llm(&error, None);
+    /// Says which budget had too little, and how it stands as far as this node knows. `None` for any other error.
+    async fn limited(
+        &self,
+        error: &Error,
+        wanted: &[(Vec<u8>, u64)],
+        target: &str,
+    ) -> Option<Limited> {
+        let Error::UsedUp { name, retry_after } = error else {
+            return None;
         };
-        let Ok(name) = name.parse::<Name>() else {
-            return to_llm(&error, None);
-        };
-        let quota = self.inner.cluster.quota();
-        let used = quota.usage_local(&name.key()).await.ok().flatten();
-        let limited = Limited {
-            now_unix_ms: (self.inner.now_unix_ms)(),
+        let name: Name = name.parse().ok()?;
+        let key = name.key();
+        let (_, needed) = wanted.iter().find(|(limit, _)| *limit == key)?;
+        let used = self.inner.cluster.quota().usage_local(&key).await;
+        Some(Limited {
+            now_unix_ms: self.inner.clock.now_unix_ms(),
             is_targets_own: matches!(name.subject(), Subject::Model(model) | Subject::UserOnModel { model, .. } if model == target),
             name,
-            used,
+            used: used.ok().flatten(),
+            needed: *needed,
             retry_after: *retry_after,
-        };
-        to_llm(&error, Some(limited))
+        })
     }
 }
 

@@ -5,16 +5,17 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use aiex_coordinator::{Handle, IsolationPolicy, LimitKind, LimitUsage, SUMS_READ_MAX};
+use aiex_coordinator::{
+    ClusterClock, Handle, IsolationPolicy, LimitKind, LimitUsage, SUMS_READ_MAX,
+};
 use tokio::sync::{Notify, mpsc};
 
 use crate::{
-    DatedPrice, Error, Measure, Name, Price, Subject, Unpriced, UsageRow, Window,
+    DatedPrice, Error, Measure, Name, Price, Subject, Unpriced, UsageRow,
     attempt_journal::Journal,
-    calendar::{Period, day_number, period},
-    day_text, folded_user,
+    calendar::{day_number, period},
     price_book::{self, Book},
-    usage::day_key,
+    usage::{day_key, used_by},
     usage_sync::Pause,
 };
 
@@ -27,9 +28,6 @@ const PAUSES_WAITING: usize = 64;
 /// without case.
 const SUBJECTS_LEVEL: u32 = 4;
 
-/// Tells the time in milliseconds since 1970.
-pub type Clock = Arc<dyn Fn() -> i64 + Send + Sync>;
-
 /// Sets budgets, shows them, and admits calls under them. Clones are the same.
 #[derive(Clone)]
 pub struct Budgets {
@@ -38,7 +36,7 @@ pub struct Budgets {
 
 pub(crate) struct Inner {
     pub(crate) cluster: Handle,
-    pub(crate) now_unix_ms: Clock,
+    pub(crate) clock: ClusterClock,
     pub(crate) journal: Journal,
     /// Wakes whoever reports.
     pub(crate) ended: Notify,
@@ -76,11 +74,11 @@ impl Budgets {
     ///
     /// # Errors
     /// Those of the disk.
-    pub fn open(cluster: Handle, now_unix_ms: Clock, journal: &Path) -> std::io::Result<Self> {
+    pub fn open(cluster: Handle, journal: &Path) -> std::io::Result<Self> {
         let (pauses, told) = mpsc::channel(PAUSES_WAITING);
         let inner = Inner {
+            clock: cluster.clock().clone(),
             cluster,
-            now_unix_ms,
             journal: Journal::open(journal)?,
             ended: Notify::new(),
             pauses,
@@ -108,7 +106,7 @@ impl Budgets {
         let quota = self.inner.cluster.quota();
         let policy = policy.unwrap_or(usual);
         quota.set_limit(&name.key(), kind, policy).await?;
-        self.begin_period(name).await
+        self.begin_first_period(name).await
     }
 
     /// Says what becomes of calls of a model that has no price, under a budget of money.
@@ -144,7 +142,7 @@ impl Budgets {
     /// # Errors
     /// [`Error::Cluster`].
     pub async fn list(&self) -> Result<Vec<BudgetStatus>, Error> {
-        let now = (self.inner.now_unix_ms)();
+        let now = self.inner.clock.now_unix_ms();
         let limits = self.inner.cluster.quota().limits().await?;
         let priced_only = price_book::priced_only(&self.inner.cluster).await?;
         let standing = |(key, used): (Vec<u8>, LimitUsage)| {
@@ -167,7 +165,7 @@ impl Budgets {
     /// [`Error::Price`], [`Error::Contended`], [`Error::Cluster`].
     pub async fn set_price(&self, target: &str, price: Price) -> Result<u64, Error> {
         price.check()?;
-        let now = (self.inner.now_unix_ms)();
+        let now = self.inner.clock.now_unix_ms();
         price_book::set_price(&self.inner.cluster, target, price, now).await
     }
 
@@ -245,30 +243,10 @@ impl Budgets {
 
     /// Returns what a budget's subject has used in the current day or month; `None` where the usage sums cannot say.
     pub async fn used_in_period(&self, name: &Name) -> Option<u64> {
-        let today = day_text(day_number((self.inner.now_unix_ms)()));
-        let days = match name.window() {
-            Window::Day => 1,
-            Window::Month => today.rsplit('-').next()?.parse().ok()?,
-            Window::Moment | Window::Minute | Window::Hour => return None,
-        };
-        let book = self.book().await;
-        let mut used: u64 = 0;
-        for UsageRow { row, figures } in self.usage(days).await.ok()? {
-            let is_user = |user| folded_user(user) == folded_user(&row.user);
-            let is_model = |model: &str| model == row.model || model == row.target;
-            let is_bound = match name.subject() {
-                Subject::Everybody => true,
-                Subject::Team(team) => book.teams.teams_of(&row.user).any(|it| it == team),
-                Subject::User(user) => is_user(user),
-                Subject::Model(model) => is_model(model),
-                Subject::UserOnModel { user, model } => is_user(user) && is_model(model),
-                Subject::Token(_) => return None,
-            };
-            if is_bound {
-                used = used.saturating_add(figures.of(name.measure()));
-            }
-        }
-        Some(used)
+        let now = self.inner.clock.now_unix_ms();
+        let first_day = period(name.window(), now)?.number;
+        let rows = self.usage_between(first_day.try_into().ok()?, day_number(now));
+        used_by(name, &rows.await.ok()?, first_day, &*self.book().await)
     }
 
     pub(crate) fn is_upgraded(&self) -> bool {
@@ -281,8 +259,18 @@ impl Budgets {
     /// # Errors
     /// [`Error::TooMuch`] when there are more rows than fit one answer; [`Error::Cluster`].
     pub async fn usage(&self, days: u32) -> Result<Vec<UsageRow>, Error> {
-        let tomorrow = day_number((self.inner.now_unix_ms)()).saturating_add(1);
-        let (from, to) = (day_key(tomorrow.saturating_sub(days)), day_key(tomorrow));
+        let today = day_number(self.inner.clock.now_unix_ms());
+        let first_day = today.saturating_add(1).saturating_sub(days);
+        self.usage_between(first_day, today).await
+    }
+
+    /// Returns what was used on two days and on those between them.
+    pub(crate) async fn usage_between(
+        &self,
+        first_day: u32,
+        last_day: u32,
+    ) -> Result<Vec<UsageRow>, Error> {
+        let (from, to) = (day_key(first_day), day_key(last_day.saturating_add(1)));
         let sums = self.inner.cluster.quota().sums(&from, &to).await?;
         if sums.len() >= SUMS_READ_MAX {
             return Err(Error::TooMuch);
@@ -300,7 +288,7 @@ impl Budgets {
 
     /// Prices and teams, at most [`BELIEVED_MS`] old unless this node cannot read them.
     pub(crate) async fn book(&self) -> Arc<Book> {
-        let now = (self.inner.now_unix_ms)();
+        let now = self.inner.clock.now_unix_ms();
         let known = || {
             let known = self.inner.book.lock();
             known.unwrap_or_else(PoisonError::into_inner)
@@ -321,23 +309,6 @@ impl Budgets {
                 book
             }
         }
-    }
-
-    /// Begins the running period of every budget that has one. Safe to repeat.
-    pub(crate) async fn begin_periods(&self) -> Result<(), Error> {
-        for standing in self.list().await? {
-            self.begin_period(&standing.name).await?;
-        }
-        Ok(())
-    }
-
-    async fn begin_period(&self, name: &Name) -> Result<(), Error> {
-        let now = (self.inner.now_unix_ms)();
-        if let Some(Period { number, .. }) = period(name.window(), now) {
-            let quota = self.inner.cluster.quota();
-            quota.begin_period(&name.key(), number).await?;
-        }
-        Ok(())
     }
 }
 

@@ -44,6 +44,14 @@ pub enum Error {
         /// When another try may succeed; `None`: never with so much at once.
         retry_after: Option<Duration>,
     },
+    /// A budget has enough left for a call, but other calls or nodes hold it.
+    #[error(
+        "the rest of the budget {name} is reserved by calls in progress or by other nodes; try again in a moment"
+    )]
+    Reserved {
+        /// The budget.
+        name: String,
+    },
     /// A budget of money takes only what it can count.
     #[error("the budget {name} refuses models without a price, and {target} has none")]
     Unpriced {

@@ -11,6 +11,7 @@ mod budgets;
 mod calendar;
 mod error;
 mod name;
+mod periods;
 mod price;
 mod price_book;
 mod quote;
@@ -23,7 +24,7 @@ mod usage;
 mod usage_sync;
 
 pub use attempt_journal::UnwrittenAttempt;
-pub use budgets::{BudgetStatus, Budgets, Clock};
+pub use budgets::{BudgetStatus, Budgets};
 pub use calendar::day_text;
 pub use error::Error;
 pub use name::{Measure, Name, Subject, Window};

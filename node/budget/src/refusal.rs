@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use aiex_coordinator::LimitUsage;
+use aiex_coordinator::{LimitKind, LimitUsage};
 use aiex_dialect::{RateLimit, Refusal, RefusalKind, Scope};
 use aiex_llm::ErrorKind;
 
@@ -12,6 +12,8 @@ use crate::{Error, Measure, Name, budgets::standing};
 const WORTH_WAITING: Duration = Duration::from_secs(60);
 /// When to try again while the ledger cannot be asked.
 const LEDGER_WAIT_MS: u64 = 1_000;
+/// When to try again while others hold the rest of a budget.
+const RESERVED_WAIT: Duration = Duration::from_secs(1);
 
 /// Which budget refused an attempt.
 #[derive(Debug)]
@@ -19,10 +21,29 @@ pub(crate) struct Limited {
     pub(crate) name: Name,
     /// As this node knows it.
     pub(crate) used: Option<LimitUsage>,
+    /// How much of it the attempt needs.
+    pub(crate) needed: u64,
     pub(crate) retry_after: Option<Duration>,
     /// Whether it binds one `provider/model` alone, so that another may answer.
     pub(crate) is_targets_own: bool,
     pub(crate) now_unix_ms: i64,
+}
+
+impl Limited {
+    /// Tells whether the attempt would fit if nodes gave back what they hold and have not spent.
+    pub(crate) fn is_only_reserved(&self) -> bool {
+        let (Some(used), Some(retry_after)) = (self.used, self.retry_after) else {
+            return false;
+        };
+        match used.limit.kind {
+            LimitKind::Budget { cap } => cap.saturating_sub(used.spent) >= self.needed,
+            // Busy nodes always hold a little of a rate, and a rate that refills at once needs no other explanation.
+            LimitKind::Rate { .. } => {
+                retry_after > RESERVED_WAIT && used.free.saturating_add(used.held) >= self.needed
+            }
+            LimitKind::InFlight { .. } => false,
+        }
+    }
 }
 
 /// The error of the models' room; `limited` is there when a budget is used up.
@@ -37,16 +58,22 @@ pub(crate) fn to_llm(error: &Error, limited: Option<Limited>) -> aiex_llm::Error
         .map(|used| standing(limited.name.clone(), &used, limited.now_unix_ms));
     let resets_ms = standing.as_ref().and_then(|it| it.resets_unix_ms);
     // What is used up for the day comes back tomorrow, however soon the ledger would look again.
+    let is_only_reserved = limited.is_only_reserved();
     let wait = match (limited.retry_after, resets_ms) {
+        _ if is_only_reserved => Some(RESERVED_WAIT),
         (None, _) => None,
         (Some(_), Some(ends)) => u64::try_from(ends.saturating_sub(limited.now_unix_ms))
             .ok()
             .map(Duration::from_millis),
         (Some(wait), None) => Some(wait),
     };
-    let told = Error::UsedUp {
-        name: limited.name.to_string(),
-        retry_after: wait,
+    let name = limited.name.to_string();
+    let told = match is_only_reserved {
+        true => Error::Reserved { name },
+        false => Error::UsedUp {
+            name,
+            retry_after: wait,
+        },
     };
     let retry_after_ms = wait.and_then(|wait| u64::try_from(wait.as_millis()).ok());
     let limits = standing.iter().map(|it| RateLimit {
@@ -56,7 +83,7 @@ pub(crate) fn to_llm(error: &Error, limited: Option<Limited>) -> aiex_llm::Error
         reset_ms: retry_after_ms,
     });
     let refusal = Refusal {
-        code: resets_ms.map(|_| "insufficient_quota".to_owned()),
+        code: (resets_ms.is_some() && !is_only_reserved).then(|| "insufficient_quota".to_owned()),
         retryable: wait.is_some_and(|wait| wait <= WORTH_WAITING),
         retry_after_ms,
         limits: limits.collect(),
@@ -117,6 +144,7 @@ mod tests {
             free: 100,
             held: 0,
             owned: 0,
+            period: 1,
             spent: 900,
             stranded: 0,
             possible_overshoot: 0,
@@ -124,6 +152,7 @@ mod tests {
         Limited {
             name,
             used: Some(used),
+            needed: 200,
             retry_after,
             is_targets_own: false,
             now_unix_ms: 86_400_000 - 3_600_000,
@@ -142,6 +171,31 @@ mod tests {
         assert!(silent.retryable(), "{silent:?}");
         let used_up = error(Some(Duration::from_secs(1)));
         assert!(matches!(used_up, Error::UsedUp { .. }), "{used_up}");
+    }
+
+    #[test]
+    fn what_other_nodes_hold_is_not_used_up() {
+        for name in ["money/day/all", "requests/hour/all"] {
+            for (held, is_only_reserved) in [(100, true), (99, false)] {
+                let mut limited = limited(name, Some(Duration::from_secs(90)));
+                limited.used = limited.used.map(|used| LimitUsage {
+                    held,
+                    spent: 900 - held,
+                    ..used
+                });
+                let error = to_llm(&Error::Contended, Some(limited));
+                assert_eq!(
+                    error.message.contains("is used up"),
+                    !is_only_reserved,
+                    "{error}"
+                );
+                assert_eq!(
+                    error.retry_after_ms() == Some(1_000),
+                    is_only_reserved,
+                    "{error}"
+                );
+            }
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::ops::AddAssign;
 use aiex_coordinator::Sum;
 use serde::{Deserialize, Serialize};
 
-use crate::Measure;
+use crate::{Measure, Name, Subject, folded_user, price_book::Book};
 
 /// What the figures of a row belong to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -81,6 +81,31 @@ impl Row {
             target,
         })
     }
+}
+
+/// Returns how much of a budget the calls from `first_day` on have used; `None` for a token's budget, as rows name no token.
+pub(crate) fn used_by(name: &Name, rows: &[UsageRow], first_day: u64, book: &Book) -> Option<u64> {
+    if matches!(name.subject(), Subject::Token(_)) {
+        return None;
+    }
+    let is_bound = |row: &Row| {
+        let is_user = |user| folded_user(user) == folded_user(&row.user);
+        let is_model = |model: &str| model == row.model || model == row.target;
+        match name.subject() {
+            Subject::Everybody => true,
+            Subject::Team(team) => book.teams.teams_of(&row.user).any(|own| own == team),
+            Subject::User(user) => is_user(user),
+            Subject::Model(model) => is_model(model),
+            Subject::UserOnModel { user, model } => is_user(user) && is_model(model),
+            Subject::Token(_) => false,
+        }
+    };
+
+    let counted = rows
+        .iter()
+        .filter(|usage| u64::from(usage.row.day) >= first_day && is_bound(&usage.row));
+    let amounts = counted.map(|usage| usage.figures.of(name.measure()));
+    Some(amounts.fold(0, u64::saturating_add))
 }
 
 /// Where the sums of a day begin.

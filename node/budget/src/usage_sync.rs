@@ -6,16 +6,10 @@ use std::{collections::BTreeMap, sync::PoisonError, time::Duration};
 use aiex_coordinator::Addition;
 use tokio::time::{Instant, MissedTickBehavior};
 
-use crate::{
-    Budgets, Error, Measure, Name, Subject, Window,
-    calendar::{day_number, period},
-    usage::day_key,
-};
+use crate::{Budgets, Error, Measure, Name, Subject, Window, calendar::day_number, usage::day_key};
 
 /// How often the cluster hears what was used, while something is.
 const REPORT_EVERY: Duration = Duration::from_secs(1);
-/// How often a node looks whether a day is over.
-const LOOK_EVERY: Duration = Duration::from_secs(15);
 /// How long the days are remembered.
 const DAYS_KEPT: u32 = 400;
 /// One refusal of a provider is passed on; those of the next moment say the same.
@@ -33,15 +27,17 @@ pub(crate) struct Pause {
 impl Budgets {
     /// Keeps the books of this node. One task does it for the whole process, until it is dropped.
     pub async fn keep_books(self) {
+        tokio::join!(self.keep_reporting(), self.follow_calendar());
+    }
+
+    async fn keep_reporting(&self) {
         let told = self.inner.told.lock();
         let Some(mut pauses) = told.unwrap_or_else(PoisonError::into_inner).take() else {
             return;
         };
-        let mut looks = tokio::time::interval(LOOK_EVERY);
-        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut reports = tokio::time::interval(REPORT_EVERY);
         reports.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (mut is_news, mut begun, mut paused) = (true, None, BTreeMap::new());
+        let (mut is_news, mut paused) = (true, BTreeMap::new());
         loop {
             tokio::select! {
                 () = self.inner.ended.notified(), if !is_news => is_news = true,
@@ -49,7 +45,6 @@ impl Budgets {
                     Ok(is_more) => is_news = is_more,
                     Err(error) => tracing::debug!(%error, "could not report usage to the cluster"),
                 },
-                _ = looks.tick() => self.follow_calendar(&mut begun).await,
                 Some(pause) = pauses.recv() => self.pass_on(pause, &mut paused).await,
             }
         }
@@ -70,7 +65,8 @@ impl Budgets {
         let Some(report) = self.inner.journal.next_report().await else {
             return Ok(false);
         };
-        let today = day_number((self.inner.now_unix_ms)());
+        // A node that is unsure of the time forgets nothing: no day is before the first.
+        let today = self.inner.clock.retention_unix_ms().map_or(0, day_number);
         let report = Addition {
             forget_below: day_key(today.saturating_sub(DAYS_KEPT)).to_vec(),
             ..report
@@ -78,21 +74,6 @@ impl Budgets {
         self.inner.cluster.quota().add(&report).await?;
         self.inner.journal.reported();
         Ok(true)
-    }
-
-    /// Begins the new period of every budget when a day is over. The node does it that leads the cluster's metadata; the
-    /// others look on.
-    async fn follow_calendar(&self, begun: &mut Option<u64>) {
-        let today = period(Window::Day, (self.inner.now_unix_ms)()).map(|day| day.number);
-        let report = self.inner.cluster.report();
-        if !report.is_ok_and(|report| report.metadata.leader == Some(report.node)) {
-            *begun = None;
-        } else if *begun != today {
-            match self.begin_periods().await {
-                Ok(()) => *begun = today,
-                Err(error) => tracing::info!(%error, "could not start a budget's next period"),
-            }
-        }
     }
 
     /// Lets no node ask a provider that has had enough, where there are limits for it.

@@ -9,6 +9,7 @@ use std::io::{ErrorKind, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 /// A BLAKE3 hash of a file's content.
 pub type ContentHash = [u8; 32];
@@ -48,6 +49,9 @@ pub trait FileSealer: Send + Sync {
     fn is_outdated(&self, start: &[u8]) -> bool;
 }
 
+/// Tells the time that a file is dated with.
+pub(crate) type FileClock = Box<dyn Fn() -> SystemTime + Send + Sync>;
+
 /// A folder of compressed files named by 64 hexadecimal digits, in 256 subfolders.
 pub(crate) struct HashFolder {
     root: PathBuf,
@@ -55,6 +59,7 @@ pub(crate) struct HashFolder {
     files: AtomicU64,
     temporary: AtomicU64,
     sealer: OnceLock<Arc<dyn FileSealer>>,
+    clock: OnceLock<FileClock>,
     /// Read-locked from sealing a file until it is in its place.
     writing: RwLock<()>,
     /// Keeps the counts right when a team sends the same file at once.
@@ -74,6 +79,7 @@ impl HashFolder {
             files: AtomicU64::new(0),
             temporary: AtomicU64::new(0),
             sealer: OnceLock::new(),
+            clock: OnceLock::new(),
             writing: RwLock::new(()),
             counting: KeyedLocks::default(),
         };
@@ -105,12 +111,22 @@ impl HashFolder {
         fs::metadata(self.path(name)).map_or(0, |meta| meta.len() + FILE_OVERHEAD_BYTES)
     }
 
+    /// Dates files by `clock` from now on, instead of by the machine's clock. Only the first call counts.
+    pub(crate) fn date_with(&self, clock: FileClock) {
+        self.clock.get_or_init(|| clock);
+    }
+
     /// Sets a file's time of change to now; false when that fails.
     pub(crate) fn touch(&self, name: &ContentHash) -> bool {
-        let now = Timespec {
+        let by_machine = Timespec {
             tv_sec: 0,
             tv_nsec: UTIME_NOW,
         };
+        let by_clock = self.clock.get().and_then(|clock| {
+            let since_1970 = clock().duration_since(UNIX_EPOCH).ok()?;
+            Timespec::try_from(since_1970).ok()
+        });
+        let now = by_clock.unwrap_or(by_machine);
         let times = Timestamps {
             last_access: now,
             last_modification: now,
@@ -134,7 +150,11 @@ impl HashFolder {
     pub(crate) fn replace(&self, name: &ContentHash, bytes: &[u8]) -> Result<(), Error> {
         let packed =
             zstd::bulk::compress(bytes, ZSTD_LEVEL).map_err(failed("compress", &self.root))?;
-        self.write(name, packed)
+        self.write(name, packed)?;
+        if self.clock.get().is_some() {
+            self.touch(name);
+        }
+        Ok(())
     }
 
     /// Seals what is written from now on. Only the first call counts.

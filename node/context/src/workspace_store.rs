@@ -90,6 +90,12 @@ impl WorkspaceStore {
         }
     }
 
+    /// Takes the time at which a workspace is used from `clock`, which must be the clock of [`Self::sweep`]. Only the first
+    /// call counts.
+    pub fn date_with(&self, clock: impl Fn() -> std::time::SystemTime + Send + Sync + 'static) {
+        self.manifests.folder().date_with(Box::new(clock));
+    }
+
     /// Seals what was stored before that, or under a key that is outdated.
     pub fn reseal(&self) -> Result<(), Error> {
         self.folders().into_iter().try_for_each(HashFolder::reseal)

@@ -1,7 +1,7 @@
 //! Erases what an import or a fork left when it failed halfway. No list has shown it, and its caller got an error.
 
 use crate::legal_holds::hold_of;
-use crate::{NodeParts, Refusal, now_unix_ms};
+use crate::{NodeParts, Refusal};
 use aiex_audit::AuditRecord;
 use aiex_coordinator::Owner;
 use aiex_session::{Actor, EventStore as _};
@@ -27,8 +27,11 @@ pub(super) async fn erase_regularly(services: Arc<NodeParts>) {
 
 async fn erase_abandoned(services: &NodeParts) -> Result<(), Refusal> {
     let journal = &services.journal;
+    let Some(now_unix_ms) = services.coordinator.clock().retention_unix_ms() else {
+        return Ok(());
+    };
     for (session, since) in journal.unfinished().await? {
-        let is_due = now_unix_ms() - since > ABANDONED_AFTER_MS
+        let is_due = now_unix_ms - since > ABANDONED_AFTER_MS
             && journal.is_audited()
             && services.coordinator.owner(journal.shard_of(session)) == Owner::Here;
         if !is_due || hold_of(services, session).await?.is_some() {
@@ -41,7 +44,7 @@ async fn erase_abandoned(services: &NodeParts) -> Result<(), Refusal> {
             let mut record = AuditRecord {
                 session: session.to_string(),
                 user: Actor::Node.to_string(),
-                ..AuditRecord::new("", now_unix_ms())
+                ..AuditRecord::new("", services.now_unix_ms())
             };
             record.add(serde_json::json!({"reason": "an import or fork did not finish"}));
             journal.erase(session, record).await?;

@@ -1,6 +1,5 @@
 //! Signs checkpoints, has the other replicas cosign them, and hands them to the sinks.
 
-use super::now_unix_ms;
 use crate::NodeParts;
 use crate::Refusal;
 use crate::node_problems::NodeProblem;
@@ -118,7 +117,10 @@ pub async fn cosign(services: &NodeParts, request: &CosignRequest) -> CosignRepl
             );
             return None;
         }
-        Some(cosigner.sign(&head.to_string(), now_unix_ms().unsigned_abs() / 1000))
+        Some(cosigner.sign(
+            &head.to_string(),
+            services.now_unix_ms().unsigned_abs() / 1000,
+        ))
     };
     let heads: Vec<_> = request
         .heads
@@ -193,7 +195,7 @@ pub async fn replace_keys(services: &NodeParts) -> Result<Arc<KeyRing>, Refusal>
     let replace = |ring: &KeyRing| {
         let signer = ring.data_keys().and_then(|keys| log_signer(&keys).ok());
         let replaced = signer.ok_or(aiex_security::Error::KeyDerivation)?;
-        ring.with_new_signer(replaced.verifier_key(), now_unix_ms())
+        ring.with_new_signer(replaced.verifier_key(), services.now_unix_ms())
             .map(Some)
     };
     Ok(keys.change(replace).await?)

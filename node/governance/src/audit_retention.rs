@@ -1,7 +1,6 @@
 //! Lets old audit records expire, unless a legal hold stands.
 
 use super::legal_holds::holds;
-use super::now_unix_ms;
 use crate::NodeParts;
 use crate::Refusal;
 use std::sync::Arc;
@@ -20,12 +19,11 @@ pub(super) async fn expire_old_records(services: Arc<NodeParts>) {
             (days * HOUR_MS).clamp(500.0, HOUR_MS) as u64,
         ))
         .await;
-        if let Err(refusal) = expire(
-            &services,
-            now_unix_ms().saturating_sub((days * 24.0 * HOUR_MS) as i64),
-        )
-        .await
-        {
+        let Some(now_unix_ms) = services.coordinator.clock().retention_unix_ms() else {
+            continue;
+        };
+        let before_unix_ms = now_unix_ms.saturating_sub((days * 24.0 * HOUR_MS) as i64);
+        if let Err(refusal) = expire(&services, before_unix_ms).await {
             tracing::warn!(
                 reason = refusal.message,
                 "could not remove expired audit records; will retry"
@@ -40,7 +38,7 @@ async fn expire(services: &NodeParts, before_unix_ms: i64) -> Result<(), Refusal
         while holds(services).await?.is_empty()
             && services
                 .journal
-                .expire_audit(log, before_unix_ms, now_unix_ms())
+                .expire_audit(log, before_unix_ms, services.now_unix_ms())
                 .await?
         {}
     }

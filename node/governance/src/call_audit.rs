@@ -3,10 +3,10 @@
 //! Inner code adds what it knows through the functions here. They do nothing for a relayed call, which the node that took
 //! it has recorded.
 
-use crate::{NodeParts, Refusal, now_unix_ms};
+use crate::{NodeParts, Refusal};
 use aiex_audit::{AuditRecord, OK};
 use aiex_audit_trail::{AuditTrail, Durability};
-use aiex_coordinator::recording_changes;
+use aiex_coordinator::{ClusterClock, recording_changes};
 use aiex_journal::{SessionStore, audit_entry};
 use aiex_proto::code::ErrorCode;
 use aiex_security::{Action, Principal};
@@ -30,6 +30,7 @@ tokio::task_local! {
 /// The state of the layer.
 pub struct CallAuditor {
     trail: Arc<AuditTrail>,
+    clock: ClusterClock,
     /// This second, the strangers in it, and those that were left out since the last record of one.
     strangers: Mutex<(i64, u64, u64)>,
 }
@@ -52,6 +53,7 @@ impl CallAuditor {
     pub fn new(services: &NodeParts) -> Arc<Self> {
         Arc::new(Self {
             trail: Arc::clone(&services.security.trail),
+            clock: services.coordinator.clock().clone(),
             strangers: Mutex::default(),
         })
     }
@@ -62,7 +64,7 @@ impl CallAuditor {
             .strangers
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        let now = now_unix_ms() / 1000;
+        let now = self.clock.now_unix_ms() / 1000;
         *count = if std::mem::replace(second, now) == now {
             *count + 1
         } else {
@@ -75,23 +77,23 @@ impl CallAuditor {
 
 /// Records what goes wrong in a call after its answer has begun, when the call's own record is written already.
 #[derive(Clone)]
-pub struct StreamAuditor(Option<Arc<(Arc<AuditTrail>, AuditRecord)>>);
+pub struct StreamAuditor(Option<Arc<(Arc<CallAuditor>, AuditRecord)>>);
 
 impl StreamAuditor {
     /// For the call that is being served.
     pub fn of_call() -> Self {
         Self(with_call(|call| {
-            Arc::new((Arc::clone(&call.auditor.trail), call.whole_record()))
+            Arc::new((Arc::clone(&call.auditor), call.whole_record()))
         }))
     }
 
     /// Adds a record like the call's with another outcome, and with `session` if the call named none.
     pub fn refused(&self, session: Option<SessionId>, code: ErrorCode) {
-        let Some((trail, of_call)) = self.0.as_deref() else {
+        let Some((auditor, of_call)) = self.0.as_deref() else {
             return;
         };
-        trail.note(AuditRecord {
-            at_unix_ms: now_unix_ms(),
+        auditor.trail.note(AuditRecord {
+            at_unix_ms: auditor.clock.now_unix_ms(),
             outcome: outcome_of_code(code.as_str()).to_owned(),
             session: session.map_or_else(|| of_call.session.clone(), |it| it.to_string()),
             ..of_call.clone()
@@ -143,11 +145,11 @@ pub async fn serve<T>(
     outcome: fn(&T) -> Cow<'static, str>,
 ) -> Result<T, Refusal> {
     let call = AuditedCall {
-        auditor,
         record: AuditRecord {
-            at_unix_ms: now_unix_ms(),
+            at_unix_ms: auditor.clock.now_unix_ms(),
             ..AuditRecord::default()
         },
+        auditor,
         uri,
         from,
         action: "anonymous.request",

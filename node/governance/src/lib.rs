@@ -34,7 +34,7 @@ pub use node_problems::{NodeProblem, NodeProblems};
 pub use peers::Peers;
 pub use policy_in_force::PolicyInForce;
 pub use refusal::Refusal;
-pub use security::{Security, background_work, need_level, now_unix_ms};
+pub use security::{Security, background_work, need_level};
 pub use session_retention::note_erasure;
 pub use tasks::blocking;
 pub use token_freshness::TokenFreshness;

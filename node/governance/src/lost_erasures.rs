@@ -2,7 +2,7 @@
 //!
 //! Each node checks the shards that it holds: at its start, and whenever a node has been removed.
 
-use crate::{NodeParts, NodeProblem, now_unix_ms};
+use crate::{NodeParts, NodeProblem};
 use aiex_coordinator::{PlacementTable, ShardId};
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,7 +50,7 @@ async fn check_own_shards(services: &NodeParts) {
                 unchecked.push(shard);
             } else if let Err(error) = services
                 .journal
-                .repeat_lost_erasures(shard, now_unix_ms())
+                .repeat_lost_erasures(shard, services.now_unix_ms())
                 .await
             {
                 unchecked.push(shard);

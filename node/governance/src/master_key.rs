@@ -1,7 +1,6 @@
 //! Replaces the master key while the cluster serves: staged on every node, then one change of the ring, then each
 //! node puts it in the place of its `master.key`.
 
-use super::now_unix_ms;
 use crate::NodeParts;
 use crate::Refusal;
 use crate::node_problems::NodeProblem;
@@ -65,7 +64,7 @@ pub async fn replace(services: &NodeParts, key: Arc<MasterKey>) -> Result<Arc<Ke
     Ok(keys
         .change(|ring| {
             is_new(ring)
-                .then(|| ring.under_master(Arc::clone(&key), now_unix_ms()))
+                .then(|| ring.under_master(Arc::clone(&key), services.now_unix_ms()))
                 .transpose()
         })
         .await?)
@@ -107,7 +106,7 @@ pub async fn promote(services: &NodeParts, ring: &KeyRing) -> Result<(), Refusal
     if on_disk(services, move |files| files.promote(&master)).await? {
         services.security.trail.note(AuditRecord {
             resource: ring.master().id(),
-            ..AuditRecord::new("master_key.installed", now_unix_ms())
+            ..AuditRecord::new("master_key.installed", services.now_unix_ms())
         });
     }
     Ok(())
@@ -136,10 +135,10 @@ pub(super) async fn follow_key_service(services: Arc<NodeParts>) {
     while services.journal.is_audited() && services.security.master_keys.has_service() {
         let followed = on_disk(&services, MasterKeyStore::follow_service).await;
         match &followed {
-            Ok(true) => services
-                .security
-                .trail
-                .note(AuditRecord::new("master_key.wrapped", now_unix_ms())),
+            Ok(true) => services.security.trail.note(AuditRecord::new(
+                "master_key.wrapped",
+                services.now_unix_ms(),
+            )),
             Err(refusal) if !was_failing => tracing::warn!(
                 reason = refusal.message,
                 "the key management service (KMS) failed; still serving, but a restart would fail"

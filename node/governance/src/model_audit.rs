@@ -1,11 +1,11 @@
 //! Stands before the budgets: nothing goes to a provider against the policy or without its record.
 
-use super::now_unix_ms;
 use super::policy_in_force::PolicyInForce;
 use crate::call_audit as audit;
 use aiex_audit::{AuditRecord, OK};
 use aiex_audit_trail::{AuditTrail, Durability};
 use aiex_budget::{Budgets, UnwrittenAttempt};
+use aiex_coordinator::ClusterClock;
 use aiex_llm::{Bill, Error, ErrorKind, Intent, Meter, Outcome, Payer, Reservation};
 use aiex_policy::{AccessKind, Ruling};
 use futures_util::FutureExt;
@@ -96,7 +96,7 @@ impl Meter for PermittedTarget {
                 Ok((reservation, line)) => (Ok(reservation), Some(line)),
                 Err(error) => (Err(error), None),
             };
-            let mut attempt = AuditedAttempt::of(&record, trail);
+            let mut attempt = AuditedAttempt::of(&record, trail, self.policy.clock());
             // one thread writes both files
             let write_line = || line.into_iter().for_each(UnwrittenAttempt::write);
             trail
@@ -120,7 +120,7 @@ impl PermittedTarget {
             ..
         } = intent;
         let mut record = AuditRecord {
-            at_unix_ms: now_unix_ms(),
+            at_unix_ms: self.policy.clock().now_unix_ms(),
             outcome: "intended".to_owned(),
             ..self.policy.record_of("model.send", &self.ruling)
         };
@@ -158,10 +158,11 @@ struct AuditedAttempt {
     reservation: Option<Box<dyn Reservation>>,
     outcome: AuditRecord,
     trail: Arc<AuditTrail>,
+    clock: ClusterClock,
 }
 
 impl AuditedAttempt {
-    fn of(intent: &AuditRecord, trail: &Arc<AuditTrail>) -> Self {
+    fn of(intent: &AuditRecord, trail: &Arc<AuditTrail>, clock: &ClusterClock) -> Self {
         let mut outcome = AuditRecord {
             outcome: "not_sent".to_owned(),
             user: intent.user.clone(),
@@ -173,6 +174,7 @@ impl AuditedAttempt {
             reservation: None,
             outcome,
             trail: Arc::clone(trail),
+            clock: clock.clone(),
         }
     }
 }
@@ -200,7 +202,7 @@ impl Reservation for AuditedAttempt {
 impl Drop for AuditedAttempt {
     fn drop(&mut self) {
         self.trail.note_later(AuditRecord {
-            at_unix_ms: now_unix_ms(),
+            at_unix_ms: self.clock.now_unix_ms(),
             ..std::mem::take(&mut self.outcome)
         });
     }

@@ -1,6 +1,5 @@
 //! What a node keeps by itself and must carry through a rotation: projects' files, and the key of its cosignatures.
 
-use super::now_unix_ms;
 use crate::NodeParts;
 use crate::Refusal;
 use aiex_audit::{AuditRecord, Signer};
@@ -149,7 +148,7 @@ fn catch_up(services: &NodeParts, keys: &DataKeys) -> Result<(), Refusal> {
         own.cosigner.send_replace(new.map_err(Refusal::internal)?);
         services.security.trail.note(AuditRecord {
             resource: own.cosigner().verifier_key(),
-            ..AuditRecord::new("audit_key.cosigner_replaced", now_unix_ms())
+            ..AuditRecord::new("audit_key.cosigner_replaced", services.now_unix_ms())
         });
     }
     seal_project_files(services);

@@ -24,3 +24,10 @@ pub struct NodeParts {
     pub security: Security,
     pub problems: NodeProblems,
 }
+
+impl NodeParts {
+    /// Returns the cluster's time in milliseconds since 1970. Whatever deletes by age asks the clock for its retention time.
+    pub fn now_unix_ms(&self) -> i64 {
+        self.coordinator.clock().now_unix_ms()
+    }
+}

@@ -1,5 +1,6 @@
 //! The one list of what is wrong with this node. `/readyz`, `show cluster` and the transfer of leadership read it.
 
+use aiex_coordinator::ClockProblem;
 use std::collections::BTreeSet;
 use std::fmt;
 use tokio::sync::watch;
@@ -12,6 +13,7 @@ pub enum NodeProblem {
     LostErasures,
     /// By its place in the settings.
     AuditSink(usize),
+    Clock(ClockProblem),
 }
 
 impl NodeProblem {
@@ -19,8 +21,8 @@ impl NodeProblem {
         match self {
             Self::DiskFull => "grow-disks",
             Self::AuditSpoolFull | Self::AuditSink(_) => "audit-log",
-            Self::KeyService => "",
             Self::LostErasures => "lost-quorum",
+            Self::KeyService | Self::Clock(_) => "",
         }
     }
 
@@ -30,6 +32,8 @@ impl NodeProblem {
             Self::DiskFull => Some("disk_full"),
             Self::AuditSpoolFull => Some("audit_spool_full"),
             Self::KeyService | Self::LostErasures | Self::AuditSink(_) => None,
+            // The node goes by the cluster's time meanwhile.
+            Self::Clock(_) => None,
         }
     }
 }
@@ -47,6 +51,7 @@ impl fmt::Display for NodeProblem {
             Self::LostErasures => {
                 f.write_str("it cannot make sure that erased sessions stay erased; see its log")
             }
+            Self::Clock(problem) => problem.fmt(f),
             Self::AuditSink(number) => {
                 write!(f, "it cannot send to audit.sink[{number}]; see its log")
             }
@@ -74,6 +79,14 @@ impl NodeProblems {
             } else {
                 all.remove(&problem)
             }
+        });
+    }
+
+    /// Replaces what is known to be wrong with the clock.
+    pub fn set_clock(&self, problem: Option<ClockProblem>) {
+        self.0.send_modify(|all| {
+            all.retain(|known| !matches!(known, NodeProblem::Clock(_)));
+            all.extend(problem.map(NodeProblem::Clock));
         });
     }
 

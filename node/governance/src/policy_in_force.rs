@@ -1,6 +1,5 @@
 //! The team's policy and people's teams as this node has heard of them. Every version stays in the register.
 
-use super::now_unix_ms;
 use crate::Refusal;
 use crate::blocking;
 use crate::call_audit as audit;
@@ -263,6 +262,10 @@ impl PolicyInForce {
         record
     }
 
+    pub(super) fn clock(&self) -> &aiex_coordinator::ClusterClock {
+        self.coordinator.clock()
+    }
+
     pub(super) fn version(&self) -> u32 {
         self.policy.borrow().0
     }
@@ -292,7 +295,7 @@ impl PolicyEnforcer for PolicyInForce {
         let request = AccessRequest {
             who: who.collect(),
             project: format!("{project:.256}"),
-            at_unix_ms: now_unix_ms(),
+            at_unix_ms: self.clock().now_unix_ms(),
             deed,
         };
         self.policy.borrow().1.decide(request)

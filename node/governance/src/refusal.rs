@@ -323,7 +323,7 @@ impl From<aiex_budget::Error> for Refusal {
                 message,
                 format!("upgrade every node, then: aiex set cluster --feature-level {level}"),
             ),
-            Error::UsedUp { .. } => {
+            Error::UsedUp { .. } | Error::Reserved { .. } => {
                 Self::new(ErrorCode::BudgetReached, message, "see: aiex list budgets")
             }
             Error::Unpriced { target, .. } => {

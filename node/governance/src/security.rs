@@ -9,7 +9,6 @@ use crate::{
     audit_checkpoints, audit_retention, cluster_settings_watch, master_key, node_keys,
     session_retention, token_freshness,
 };
-use aiex_agent::{Clock, SystemClock};
 use aiex_audit::AuditRecord;
 use aiex_audit_trail::{AuditTrail, CheckpointSink};
 use aiex_coordinator::SECURITY_LEVEL;
@@ -68,7 +67,7 @@ async fn record_admissions(services: Arc<NodeParts>) {
             services.security.trail.note(AuditRecord {
                 resource: node.id.to_string(),
                 address: node.facts.peer_address.clone(),
-                ..AuditRecord::new("node.admitted", now_unix_ms())
+                ..AuditRecord::new("node.admitted", services.now_unix_ms())
             });
         }
         known = table;
@@ -84,8 +83,4 @@ pub fn need_level(services: &NodeParts) -> Result<(), Refusal> {
             format!("once all nodes are upgraded and you will not roll back: aiex set cluster --feature-level {SECURITY_LEVEL}"),
         )
     })
-}
-
-pub fn now_unix_ms() -> i64 {
-    SystemClock.now_unix_ms()
 }

@@ -3,7 +3,6 @@
 //! Each node does so for the shards that it leads.
 
 use super::legal_holds::hold_of;
-use super::now_unix_ms;
 use crate::NodeParts;
 use crate::Refusal;
 use aiex_audit::AuditRecord;
@@ -80,8 +79,9 @@ async fn erase_one(services: &NodeParts, session: SessionId, days: f64) -> Resul
     let is_due = async || {
         let is_held = hold_of(services, session).await?.is_some();
         let summary = services.journal.summary(session).await?;
-        let is_old =
-            summary.state() == "archived" && summary.updated_unix_ms <= moment_before(days);
+        let is_old = summary.state() == "archived"
+            && moment_before(services, days)
+                .is_some_and(|moment| summary.updated_unix_ms <= moment);
         Ok::<_, Refusal>(is_old && !is_held)
     };
     if !is_due().await? {
@@ -90,7 +90,7 @@ async fn erase_one(services: &NodeParts, session: SessionId, days: f64) -> Resul
     let mut record = AuditRecord {
         session: session.to_string(),
         user: Actor::Node.to_string(),
-        ..AuditRecord::new("", now_unix_ms())
+        ..AuditRecord::new("", services.now_unix_ms())
     };
     record.add(json!({"reason": format!("agent.erase_archived_after_days = {days}")}));
     note_erasure(services, record.clone());
@@ -114,7 +114,10 @@ async fn own_older_than(
     days: f64,
     state: &'static str,
 ) -> Result<Vec<SessionId>, Refusal> {
-    let (mut found, moment) = (Vec::new(), moment_before(days));
+    let mut found = Vec::new();
+    let Some(moment) = moment_before(services, days) else {
+        return Ok(found);
+    };
     let mut after = (days > 0.0).then(|| ListPlace {
         rank: Reverse(moment),
         session: SessionId::from_bytes([0; 16]),
@@ -143,6 +146,8 @@ async fn own_older_than(
     Ok(found)
 }
 
-fn moment_before(days: f64) -> i64 {
-    now_unix_ms().saturating_sub((days * 24.0 * HOUR_MS) as i64)
+/// Returns the time before which a session is that old, or `None` while this node is unsure of the time.
+fn moment_before(services: &NodeParts, days: f64) -> Option<i64> {
+    let now_unix_ms = services.coordinator.clock().retention_unix_ms()?;
+    Some(now_unix_ms.saturating_sub((days * 24.0 * HOUR_MS) as i64))
 }

@@ -10,8 +10,7 @@ mod workers;
 
 use crate::Refusal;
 use crate::call_audit as audit;
-use aiex_agent::Clock;
-use aiex_coordinator::Handle;
+use aiex_coordinator::{ClusterClock, Handle};
 use aiex_journal::SessionStore;
 use aiex_proto::code::ErrorCode;
 use aiex_security::{
@@ -52,7 +51,7 @@ pub enum Entrance {
 pub struct TokenDirectory {
     workload_rules: std::sync::OnceLock<Vec<String>>,
     coordinator: Handle,
-    clock: Arc<dyn Clock>,
+    clock: ClusterClock,
     /// Records, each with the change of the register that was the newest before it was read.
     believed: Mutex<HashMap<String, (u64, TokenRecord)>>,
     /// The newest change of the register that this node has heard of.
@@ -64,10 +63,10 @@ pub struct TokenDirectory {
 
 impl TokenDirectory {
     /// A directory over the cluster's register.
-    pub fn new(coordinator: Handle, journal: Arc<SessionStore>, clock: Arc<dyn Clock>) -> Self {
+    pub fn new(coordinator: Handle, journal: Arc<SessionStore>) -> Self {
         Self {
+            clock: coordinator.clock().clone(),
             coordinator,
-            clock,
             believed: Mutex::new(HashMap::new()),
             workload_rules: Default::default(),
             heard: watch::Sender::new(0),

@@ -5,7 +5,6 @@ use aiex_session::{
     Append, Content, Event, FileAccess, FileChange, Seq, SessionSummary, TurnEnd, UNCLAIMED,
 };
 use serde_json::{Value, json};
-use std::time::UNIX_EPOCH;
 
 /// What the lists of files of one record may take; the event has the rest.
 const FILES_BYTES_MAX: usize = 64 << 10;
@@ -17,6 +16,7 @@ pub(crate) fn records(
     payloads: &[Vec<u8>],
     after: Seq,
     summary: Option<&SessionSummary>,
+    now_unix_ms: i64,
 ) -> Vec<AuditRecord> {
     // what the node does, it does for who drives
     let user = append
@@ -42,9 +42,8 @@ pub(crate) fn records(
         let (user, resource) = summary
             .map(|it| (it.owner.clone(), format!("{:.NAME_CHARS_MAX$}", it.project)))
             .unwrap_or_default();
-        let at_unix_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64;
         return vec![AuditRecord {
-            at_unix_ms,
+            at_unix_ms: now_unix_ms,
             user,
             resource,
             ..record(action, after + 1, payloads)
@@ -244,10 +243,10 @@ mod tests {
         let mut summary = SessionSummary::default();
         summary.owner = "ana".into();
         for after in [0, 1] {
-            let record = &records(&append, &[Vec::new()], after, Some(&summary))[0];
+            let record = &records(&append, &[Vec::new()], after, Some(&summary), 7)[0];
             assert!(
                 record.user == "ana"
-                    && record.at_unix_ms < i64::MAX
+                    && record.at_unix_ms == 7
                     && !record.action.contains("archived"),
                 "{record:?}"
             );

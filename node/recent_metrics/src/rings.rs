@@ -9,6 +9,7 @@ pub const SAMPLE_S: i64 = 10;
 const FINE_FOR_S: i64 = 6 * 3600;
 const COARSE_S: i64 = 300;
 const KEPT_S: i64 = 14 * 86_400;
+const COARSE_STEPS_MAX: usize = (KEPT_S / COARSE_S) as usize;
 /// Enough for 27 provider models. Later series are dropped.
 const SERIES_MAX: usize = 128;
 const STEPS_MAX: u32 = 61;
@@ -62,7 +63,10 @@ impl Rings {
                 &values,
             );
         }
-        self.coarse = self.coarse.split_off(&at_s.saturating_sub(KEPT_S));
+        // By their number and not by their age, so that one sample with a wrong time does not remove all others.
+        while self.coarse.len() > COARSE_STEPS_MAX {
+            self.coarse.pop_first();
+        }
     }
 
     pub(crate) fn read(&self, range: MetricsRange) -> Vec<StepSums> {

@@ -81,6 +81,25 @@ fn fourteen_days_survive_a_restart_and_a_torn_line_in_a_bounded_file() {
 }
 
 #[test]
+fn a_sample_from_the_future_removes_no_other() {
+    let one = || Sums::from([("writes +Inf".to_owned(), 1)]);
+    let recent = RecentMetrics::default();
+    recent.add(NOW_S - 86_400, one(), false);
+    recent.add(NOW_S + 1_000 * 86_400, one(), false);
+
+    let range = last_minutes(2 * 1440, NOW_S).unwrap();
+    let shown = combine(range, &[recent.read(range)]);
+    assert_eq!(
+        shown
+            .points
+            .iter()
+            .map(|point| point.writes as i64)
+            .sum::<i64>(),
+        1
+    );
+}
+
+#[test]
 fn a_condition_is_noted_once_however_many_nodes_see_it() {
     let silent = Condition {
         begins: "down".into(),

@@ -17,7 +17,7 @@ use crate::{
 /// What was spent of a budget in the current period.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct BudgetPeriod {
-    period: u64,
+    pub(super) period: u64,
     pub(super) spent: u64,
     pub(super) possible_overshoot: u64,
 }

@@ -172,6 +172,7 @@ impl LimitState {
             free,
             held,
             owned: self.shares.iter().map(|share| share.floor.burst).sum(),
+            period: self.budget.period,
             spent: self.budget.spent,
             stranded: self.stranded(),
             possible_overshoot: self.budget.possible_overshoot,

@@ -2,7 +2,6 @@
 
 use crate::grpc::caller::permit;
 use crate::services::Services;
-use aiex_agent::{Clock, SystemClock};
 use aiex_governance::Refusal;
 use aiex_governance::call_audit as audit;
 use aiex_governance::{audit_checkpoints, master_key, node_keys};
@@ -30,7 +29,7 @@ impl Keys for KeyService {
         let permit = permit(&request, KeyWrite)?;
         let v1::SetKeyRequest { name, key } = request.into_inner();
         audit::about(&name, json!({}));
-        let (key, now) = (SecretString::from(key), SystemClock.now_unix_ms());
+        let (key, now) = (SecretString::from(key), self.services.now_unix_ms());
         let user = &permit.principal().user;
         let keys = self.services.journal.cluster_keys();
         let changed = keys.change(|ring| ring.with_secret(&name, &key, user, now).map(Some));
@@ -80,7 +79,10 @@ impl Keys for KeyService {
         request: Request<v1::RotateClusterKeyRequest>,
     ) -> Result<Response<v1::RotateClusterKeyReply>, Status> {
         let permit = permit(&request, KeyRotate)?;
-        let begun = self.services.journal.rotate_key(SystemClock.now_unix_ms());
+        let begun = self
+            .services
+            .journal
+            .rotate_key(self.services.now_unix_ms());
         let versions = begun.await.map_err(Refusal::from)?.versions();
         let version = versions.last().map_or(0, |key| key.version);
         tracing::info!(

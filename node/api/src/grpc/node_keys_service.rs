@@ -38,8 +38,7 @@ impl NodeKeys for NodeKeysService {
         _: Request<Nothing>,
     ) -> Result<Response<MasterKeyBytes>, Status> {
         let ring = self.0.journal.cluster_keys().ring();
-        let record =
-            aiex_audit::AuditRecord::new("master_key.handed_out", aiex_governance::now_unix_ms());
+        let record = aiex_audit::AuditRecord::new("master_key.handed_out", self.0.now_unix_ms());
         self.0.security.trail.note(record);
         Ok(Response::new(MasterKeyBytes {
             key: ring.master().expose().to_vec().into(),

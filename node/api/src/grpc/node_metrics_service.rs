@@ -1,7 +1,7 @@
 //! Recent metrics on the wire: each node tells its own, and the one that was asked adds them up.
 
 use crate::services::Services;
-use aiex_governance::{Refusal, now_unix_ms};
+use aiex_governance::Refusal;
 use aiex_proto::peer::v1::node_metrics_client::NodeMetricsClient;
 use aiex_proto::peer::v1::node_metrics_server::NodeMetrics;
 use aiex_proto::peer::v1::{MetricsRange, RecordedMetrics};
@@ -30,7 +30,7 @@ pub(crate) async fn of_cluster(
     services: &Services,
     minutes: u32,
 ) -> Result<v1::ShowMetricsReply, Refusal> {
-    let range = last_minutes(minutes, now_unix_ms() / 1000).ok_or_else(|| {
+    let range = last_minutes(minutes, services.now_unix_ms() / 1000).ok_or_else(|| {
         Refusal::invalid(
             "metrics are kept for 14 days",
             "ask for a shorter time range",

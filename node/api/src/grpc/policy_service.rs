@@ -9,7 +9,7 @@ use aiex_coordinator::{NodeState, PlacementTable};
 use aiex_governance::Refusal;
 use aiex_governance::call_audit as audit;
 use aiex_governance::policy_in_force::{StoredPolicy, parse, unusable};
-use aiex_governance::{audit_search, need_level, now_unix_ms};
+use aiex_governance::{audit_search, need_level};
 use aiex_journal::files_of_call;
 use aiex_mcp::code_tools;
 use aiex_policy::{AccessKind, ApprovalSetting, Deed, TeamPolicy};
@@ -69,7 +69,7 @@ impl Policies for PolicyService {
             version: policy.newest_version().await? + 1,
             source,
             set_by,
-            set_unix_ms: now_unix_ms(),
+            set_unix_ms: self.0.now_unix_ms(),
         };
         audit::about(
             &format!("version {}", next.version),

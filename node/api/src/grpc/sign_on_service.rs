@@ -7,7 +7,7 @@ use crate::services::Services;
 use aiex_audit::AuditRecord;
 use aiex_governance::Refusal;
 use aiex_governance::call_audit as audit;
-use aiex_governance::{need_level, now_unix_ms};
+use aiex_governance::need_level;
 use aiex_identity::{Identity, PendingSignOn, RelyingParty, SignOnStep};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{self, sign_on_server::SignOn};
@@ -53,7 +53,10 @@ impl SignOn for SignOnService {
         };
         let begun = begun.map_err(refused)?;
         let ticket = self
-            .seal(TICKET, json!((now_unix_ms() + TICKET_MS, begun.pending)))
+            .seal(
+                TICKET,
+                json!((self.services.now_unix_ms() + TICKET_MS, begun.pending)),
+            )
             .await?;
         Ok(Response::new(v1::BeginSignOnReply {
             url: begun.url,
@@ -75,7 +78,7 @@ impl SignOn for SignOnService {
     ) -> Result<Response<v1::FinishSignOnReply>, Status> {
         let ((provider, _place), now) = (
             self.provider("sign_on.finish", &self.sign_ons)?,
-            now_unix_ms(),
+            self.services.now_unix_ms(),
         );
         let (ends, pending): (i64, PendingSignOn) = self
             .open(TICKET, &request.get_ref().ticket, TICKET_MS.unsigned_abs())
@@ -133,7 +136,7 @@ impl SignOn for SignOnService {
                 provider.config.login_ms,
             )
             .await?;
-        let (now, ended) = (now_unix_ms(), || {
+        let (now, ended) = (self.services.now_unix_ms(), || {
             sign_on_again("your login has expired or was revoked")
         });
         let (mut token, version) = tokens.find(&token_id).await?.ok_or_else(ended)?;
@@ -211,23 +214,26 @@ impl SignOn for SignOnService {
         };
         let _place = self.enter(&self.exchanges)?;
         let grant = relying_party
-            .exchange(&request.get_ref().id_token, now_unix_ms())
+            .exchange(&request.get_ref().id_token, self.services.now_unix_ms())
             .await;
         let grant = grant
             .map_err(refused)
             .map_err(|it| Refusal::new(it.code, it.message, HINT))?;
         let user = grant.token.user.clone();
         audit::describe(|record| record.user.clone_from(&user));
-        let MintedToken { text, record } =
-            aiex_security::mint_for(&grant.claims, grant.token.clone(), now_unix_ms())
-                .map_err(Refusal::internal)?;
+        let MintedToken { text, record } = aiex_security::mint_for(
+            &grant.claims,
+            grant.token.clone(),
+            self.services.now_unix_ms(),
+        )
+        .map_err(Refusal::internal)?;
         self.services
             .tokens
             .store_for_workload(record.clone(), &grant)
             .await?;
         Ok(Response::new(v1::Login {
             token: text.expose_secret().to_owned(),
-            lifetime_ms: record.left_ms(now_unix_ms()).unwrap_or(0),
+            lifetime_ms: record.left_ms(self.services.now_unix_ms()).unwrap_or(0),
             roles: record.roles.iter().map(ToString::to_string).collect(),
             user,
             ..v1::Login::default()
@@ -303,7 +309,7 @@ impl SignOnService {
             let mut record = AuditRecord {
                 user: user.clone(),
                 resource: user.clone(),
-                ..AuditRecord::new("sign_on.team", now_unix_ms())
+                ..AuditRecord::new("sign_on.team", self.services.now_unix_ms())
             };
             record.add(json!({"team": team}));
             audit::with_change(
@@ -340,7 +346,7 @@ impl SignOnService {
         };
         Ok(v1::Login {
             token: minted.text.expose_secret().to_owned(),
-            lifetime_ms: token.left_ms(now_unix_ms()).unwrap_or(0),
+            lifetime_ms: token.left_ms(self.services.now_unix_ms()).unwrap_or(0),
             renewal,
             user,
             roles: roles.iter().map(ToString::to_string).collect(),
@@ -373,7 +379,9 @@ impl SignOnService {
         }
         let (keys, since) = (
             ring.data_keys().await?,
-            now_unix_ms().saturating_sub_unsigned(lifetime_ms),
+            self.services
+                .now_unix_ms()
+                .saturating_sub_unsigned(lifetime_ms),
         );
         let opened =
             || serde_json::from_slice(&keys.open_ticket(purpose, &ticket, since).ok()?).ok();

@@ -2,7 +2,7 @@
 
 use crate::grpc::caller::permit;
 use crate::services::Services;
-use aiex_agent::{Clock, SystemClock};
+use aiex_coordinator::ClusterClock;
 use aiex_governance::Refusal;
 use aiex_governance::call_audit as audit;
 use aiex_governance::templates::{TemplateShelf, Version, Versions, unknown};
@@ -16,11 +16,13 @@ use tonic::{Request, Response, Status};
 /// Serves `aiex.v1.Templates`.
 pub(crate) struct TemplateService {
     shelf: TemplateShelf,
+    clock: ClusterClock,
 }
 
 impl TemplateService {
     pub(crate) fn new(services: &Services) -> Self {
         Self {
+            clock: services.coordinator.clock().clone(),
             shelf: TemplateShelf::new(services.coordinator.clone()),
         }
     }
@@ -40,7 +42,7 @@ impl Templates for TemplateService {
         let version = Version {
             source,
             set_by: permit.principal().user.clone(),
-            set_unix_ms: SystemClock.now_unix_ms(),
+            set_unix_ms: self.clock.now_unix_ms(),
         };
         let number = self.shelf.set(&name, version.clone()).await?;
         tracing::info!(

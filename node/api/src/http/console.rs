@@ -7,7 +7,6 @@ use crate::layers::audit::audit;
 use crate::services::Services;
 use aiex_console::{NodeAccess, Revisions, Topic};
 use aiex_governance::call_audit::CallAuditor;
-use aiex_governance::now_unix_ms;
 use aiex_session::{EventStore as _, SessionQuery};
 use axum::Router;
 use axum::middleware::from_fn_with_state;
@@ -65,7 +64,7 @@ async fn follow(services: Arc<Services>, topic: Topic, revisions: watch::Sender<
 
 /// `None` while the topic cannot be read.
 async fn fingerprint(services: &Services, topic: Topic) -> Option<String> {
-    let now_s = now_unix_ms() / 1000;
+    let now_s = services.now_unix_ms() / 1000;
     Some(match topic {
         Topic::Access => format!("{} {}", services.tokens.revision(), now_s / 86_400),
         Topic::Sessions => {

@@ -12,7 +12,6 @@ use aiex_audit_trail::Durability;
 use aiex_governance::Refusal;
 use aiex_governance::blocking;
 use aiex_governance::call_audit::{self as audit, StreamAuditor, workspace_name};
-use aiex_governance::now_unix_ms;
 use aiex_mcp::code_tools::{self, BUDGET, HITS_MAX, SEARCH, listed};
 use aiex_mcp::{OfferedTool, ToolReply, Toolbox};
 use aiex_policy::AccessKind;
@@ -114,7 +113,7 @@ impl NodeTools {
             user: self.principal.user.clone(),
             token_id: self.principal.token_id.clone(),
             resource: workspace_name(&workspace),
-            ..AuditRecord::new(Action::WorkspaceRead.name(), now_unix_ms())
+            ..AuditRecord::new(Action::WorkspaceRead.name(), self.services.now_unix_ms())
         };
         record.add(decided.details.into());
         record.add(json!({"tool": format!("{name:.64}")}));

@@ -4,7 +4,7 @@ use super::CHANGES_MAX;
 use crate::services::Services;
 use aiex_analysis::CodeGraph;
 use aiex_contract::FileChange;
-use aiex_governance::{Refusal, now_unix_ms};
+use aiex_governance::Refusal;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::conflicts::{FOOTPRINT_BYTES_MAX, FOOTPRINT_FILES_MAX, FOOTPRINT_TEXT_BYTES_MAX};
 use aiex_proto::v1::{FootprintEntry, ReportFootprintRequest};
@@ -64,7 +64,7 @@ pub(crate) fn update(
     report: ReportFootprintRequest,
 ) -> Result<(), Refusal> {
     // also later than a report that a node with a faster clock took
-    tree.reported_unix_ms = now_unix_ms().max(tree.reported_unix_ms + 1);
+    tree.reported_unix_ms = services.now_unix_ms().max(tree.reported_unix_ms + 1);
     let digests = BTreeMap::from_iter(
         report
             .files

@@ -90,9 +90,10 @@ pub(crate) async fn of_tree(
         forget_ended(&sessions.services, dropped).await;
     }
     let dropped_trees = count_dropped(&sessions.services, reader, &ours);
+    let now_unix_ms = sessions.services.now_unix_ms();
     computing(move || ConflictReport {
         dropped_trees,
-        ..to_wire(&ours, &live, with_details)
+        ..to_wire(&ours, &live, with_details, now_unix_ms)
     })
     .await
 }
@@ -161,7 +162,12 @@ fn compare_with_team(
     }))
 }
 
-fn to_wire(ours: &LiveTree, others: &[ComparedTree], with_details: bool) -> ConflictReport {
+fn to_wire(
+    ours: &LiveTree,
+    others: &[ComparedTree],
+    with_details: bool,
+    now_unix_ms: i64,
+) -> ConflictReport {
     let mut all = Vec::new();
     for other in others {
         for it in &other.collisions {
@@ -219,10 +225,7 @@ fn to_wire(ours: &LiveTree, others: &[ComparedTree], with_details: bool) -> Conf
             name: it.name.clone(),
             message: message(it, tree),
             other,
-            age_hours: u32::try_from(
-                (aiex_governance::now_unix_ms() - tree.reported_unix_ms) / 3_600_000,
-            )
-            .ok(),
+            age_hours: u32::try_from((now_unix_ms - tree.reported_unix_ms) / 3_600_000).ok(),
             user: named.map(|it| it.key.user.clone()).unwrap_or_default(),
             branch: named.map(|it| it.branch.clone()).unwrap_or_default(),
         });
@@ -273,7 +276,7 @@ mod tests {
                 }],
                 title: None,
             };
-            let report = to_wire(&LiveTree::default(), &[other], false);
+            let report = to_wire(&LiveTree::default(), &[other], false, 0);
             assert_eq!(
                 report.conflicts[0].message.contains("may be false"),
                 is_uncertain,

@@ -294,7 +294,9 @@ async fn note(services: &Services, task: &OpenTask, seen: &SeenPull) {
 /// A task's footprint lasts while its pull request is open.
 fn keep_footprint(services: &Services, task: &OpenTask, state: PullState) {
     if state != PullState::Open {
-        return services.radar.clear_worker(task.session);
+        return services
+            .radar
+            .clear_worker(task.session, services.now_unix_ms());
     }
     let passing = |it: &&Arc<LiveTree>| {
         is_of_worker(it) && it.session == Some(task.session) && it.branch.is_empty()

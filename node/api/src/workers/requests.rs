@@ -69,7 +69,7 @@ pub(super) async fn change_here(
             .flat_map(|it| &it.work)
             .flat_map(|it| &it.request.attempts);
         for session in attempts.flat_map(|it| it.parse()).chain([session]) {
-            services.radar.clear_worker(session);
+            services.radar.clear_worker(session, services.now_unix_ms());
         }
     }
     if !is_routine {

@@ -1,7 +1,7 @@
 //! The registry's list of sessions that have asked for a worker.
 
 use crate::services::Services;
-use aiex_governance::{Refusal, now_unix_ms};
+use aiex_governance::Refusal;
 use aiex_launcher::WorkerRow;
 use aiex_proto::code::ErrorCode;
 use aiex_security::Principal;
@@ -95,7 +95,7 @@ pub(super) async fn keep_for_webhook(
         version: 0,
     });
     let row = WorkerRow {
-        asked_unix_ms: now_unix_ms(),
+        asked_unix_ms: services.now_unix_ms(),
         ..stored.row.clone()
     };
     stored.replace(services, Some(row)).await
@@ -127,7 +127,7 @@ async fn try_announce(
             .try_replace(
                 services,
                 Some(WorkerRow {
-                    asked_unix_ms: now_unix_ms(),
+                    asked_unix_ms: services.now_unix_ms(),
                     ..stored.row.clone()
                 }),
             )
@@ -142,7 +142,7 @@ async fn try_announce(
         user: sender.user.clone(),
         team: team_of(services, &sender.user),
         sender_token_id: services.tokens.origin_of(&sender.token_id).await?,
-        asked_unix_ms: now_unix_ms(),
+        asked_unix_ms: services.now_unix_ms(),
         stage: stored.row.stage.clone(),
         ..WorkerRow::default()
     };

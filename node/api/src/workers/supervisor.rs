@@ -10,7 +10,7 @@ use aiex_contract::background::{
     BackgroundChange, BackgroundStatus, ForgeAccess, SentWork, WorkerJob, WorkerLaunch, WorkerNews,
 };
 use aiex_coordinator::{Owner, ShardId};
-use aiex_governance::{Refusal, now_unix_ms};
+use aiex_governance::Refusal;
 use aiex_launcher::{
     LaunchState, Launched, Launcher, PoolConfig, RowStage, SupervisorStep, WorkerRow, admitted,
     next_step,
@@ -160,7 +160,7 @@ impl<'s> Supervised<'s> {
             &seen,
             &Vec::from_iter(all.iter().map(|it| &it.row)),
             &services.workers.config,
-            now_unix_ms(),
+            services.now_unix_ms(),
         );
         let this = Self {
             services,
@@ -263,7 +263,7 @@ impl<'s> Supervised<'s> {
                 .get(&row.team)
                 .unwrap_or(&config.namespace)
                 .clone(),
-            at_unix_ms: now_unix_ms(),
+            at_unix_ms: self.services.now_unix_ms(),
             epoch: self.status.state.epoch,
             outcomes: work.outcomes,
             job,
@@ -405,7 +405,12 @@ impl<'s> Supervised<'s> {
         {
             Ok((receiver, key)) => {
                 receiver
-                    .send(&key, &id, now_unix_ms() / 1_000, body.to_string())
+                    .send(
+                        &key,
+                        &id,
+                        self.services.now_unix_ms() / 1_000,
+                        body.to_string(),
+                    )
                     .await
             }
             Err((cause, _hint)) => Err(cause),

@@ -219,12 +219,12 @@ fn services(
     let (gateway, clock) = (Arc::new(gateway.unwrap()), Arc::new(SystemClock));
     let (models, files) = (Arc::clone(&gateway), Arc::clone(&workspaces));
     let agent = aiex_agent::Config::default();
-    let dependencies = Dependencies::new(agent, events, models, files, clock.clone()).unwrap();
+    let dependencies = Dependencies::new(agent, events, models, files, clock).unwrap();
     let master = Arc::new(MasterKey::from_bytes(&[1; 32]).unwrap());
     let readiness = Readiness::default();
     readiness.set(Life::Ready);
     let journal = Arc::new(SessionStore::new(handle.clone(), master));
-    let tokens = Arc::new(TokenDirectory::new(handle.clone(), journal.clone(), clock));
+    let tokens = Arc::new(TokenDirectory::new(handle.clone(), journal.clone()));
     let audit = aiex_audit_trail::Config::default();
     let trail = Arc::new(
         AuditTrail::open(&audit, dir.join("spool"), journal.clone(), "n1".into()).unwrap(),
@@ -241,7 +241,7 @@ fn services(
         problems: Default::default(),
         agent: Agent::new(dependencies),
         gateway,
-        budgets: Budgets::open(handle.clone(), Arc::new(|| 0), &dir.join("calls")).unwrap(),
+        budgets: Budgets::open(handle.clone(), &dir.join("calls")).unwrap(),
         workspaces,
         tokens,
         journal,

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{Price, Rates};
-use aiex_coordinator::{Config, Coordinator, StateMachine, StateTx};
+use aiex_coordinator::{Config, Coordinator, StateMachine, StateTx, TimeOfDay};
 use aiex_dialect::Usage;
 use aiex_llm::{ErrorKind, Payer};
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -89,6 +89,39 @@ async fn until(mut holds: impl AsyncFnMut() -> bool) {
     tokio::time::timeout(LIMIT, held).await.expect("it holds");
 }
 
+/// Starts a node without peers, at noon of day 20,000 of a clock that the test sets.
+async fn start_alone(dir: &std::path::Path) -> (Budgets, Coordinator, Arc<AtomicI64>) {
+    let now = Arc::new(AtomicI64::new(20_000 * DAY_MS + DAY_MS / 2));
+    let clock = Arc::clone(&now);
+    let config = Config {
+        time_of_day: TimeOfDay(Arc::new(move || clock.load(Ordering::Relaxed))),
+        ..Config::new(dir)
+    };
+    let (cluster, coordinator) = Coordinator::start(config, Arc::new(Nothing)).await.unwrap();
+    let budgets = Budgets::open(cluster, &dir.join("calls")).unwrap();
+    (budgets, coordinator, now)
+}
+
+/// Moves the clock, and does what the node's tasks would then do.
+async fn move_clock(budgets: &Budgets, now: &AtomicI64, by_ms: i64) {
+    now.fetch_add(by_ms, Ordering::Relaxed);
+    budgets.inner.cluster.compare_clocks().await;
+    budgets.begin_periods().await.unwrap();
+}
+
+/// Makes one call of Ana's, and waits until the cluster has counted it.
+async fn call(budgets: &Budgets) {
+    let admission = budgets.reserve(asking("ana", 10)).await.unwrap();
+    let (usage, outcome) = (Usage::default(), Outcome::Answered);
+    admission.settle(&Bill { usage, outcome });
+    budgets.close_books().await.unwrap();
+}
+
+async fn used_of_each(budgets: &Budgets) -> Vec<u64> {
+    let all = budgets.list().await.unwrap();
+    all.iter().map(|budget| budget.used).collect()
+}
+
 fn asking(user: &str, output_tokens: u64) -> Intent {
     let mut intent = intent();
     intent.payer.user = user.to_owned();
@@ -100,12 +133,7 @@ fn asking(user: &str, output_tokens: u64) -> Intent {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_attempt_is_paid_from_every_budget_that_binds_it() {
     let dir = tempfile::tempdir().unwrap();
-    let started = Coordinator::start(Config::new(dir.path()), Arc::new(Nothing)).await;
-    let (cluster, coordinator) = started.unwrap();
-    let now = Arc::new(AtomicI64::new(20_000 * DAY_MS));
-    let clock = Arc::clone(&now);
-    let clock = Arc::new(move || clock.load(Ordering::Relaxed));
-    let budgets = Budgets::open(cluster, clock, &dir.path().join("calls")).unwrap();
+    let (budgets, coordinator, now) = start_alone(dir.path()).await;
     assert_eq!(budgets.set_price("openai/gpt", price()).await.unwrap(), 1);
     assert_eq!(budgets.set_price("openai/gpt", price()).await.unwrap(), 1);
     budgets.set_team("ana", Some("core")).await.unwrap();
@@ -155,8 +183,7 @@ async fn an_attempt_is_paid_from_every_budget_that_binds_it() {
     assert_eq!((figures.calls, figures.micro_usd), (1, cost));
 
     // The day is over, the month is not.
-    now.fetch_add(DAY_MS, Ordering::Relaxed);
-    budgets.begin_periods().await.unwrap();
+    move_clock(&budgets, &now, DAY_MS).await;
     assert_eq!((used(&money).await, used(&tokens).await), (0, 600));
     assert!(budgets.usage(1).await.unwrap().is_empty());
     assert_eq!(budgets.usage(2).await.unwrap().len(), 1);
@@ -170,8 +197,7 @@ async fn a_budget_of_output_tokens_caps_a_request_without_a_limit() {
     let dir = tempfile::tempdir().unwrap();
     let started = Coordinator::start(Config::new(dir.path()), Arc::new(Nothing)).await;
     let (cluster, coordinator) = started.unwrap();
-    let clock = Arc::new(|| 20_000 * DAY_MS);
-    let budgets = Budgets::open(cluster, clock, &dir.path().join("calls")).unwrap();
+    let budgets = Budgets::open(cluster, &dir.path().join("calls")).unwrap();
     for (user, amount, expected) in [
         ("ana", 10_000, Some(4_096)),
         ("ben", 100_000, Some(16_384)),
@@ -198,8 +224,7 @@ async fn sign_on_changes_only_the_teams_that_it_manages() {
     let dir = tempfile::tempdir().unwrap();
     let started = Coordinator::start(Config::new(dir.path()), Arc::new(Nothing)).await;
     let (cluster, coordinator) = started.unwrap();
-    let clock = Arc::new(|| 20_000 * DAY_MS);
-    let budgets = Budgets::open(cluster.clone(), clock, &dir.path().join("calls")).unwrap();
+    let budgets = Budgets::open(cluster.clone(), &dir.path().join("calls")).unwrap();
     until(async || budgets.is_upgraded()).await;
     budgets.join_team("ana", "contractors").await.unwrap();
     for (team, expected) in [
@@ -216,6 +241,91 @@ async fn sign_on_changes_only_the_teams_that_it_manages() {
         })
         .await;
     }
+    coordinator.shutdown().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_jump_of_years_starts_no_period_and_deletes_no_usage() {
+    let dir = tempfile::tempdir().unwrap();
+    let (budgets, coordinator, now) = start_alone(dir.path()).await;
+    let name = "requests/day/user:ana".parse().unwrap();
+    budgets.set(&name, 10, None).await.unwrap();
+    call(&budgets).await;
+
+    for (by_days, calls) in [(1_000, 2), (-2_000, 3), (1_000, 4)] {
+        move_clock(&budgets, &now, by_days * DAY_MS).await;
+        budgets.set(&name, 10, None).await.unwrap();
+        call(&budgets).await;
+        assert_eq!(used_of_each(&budgets).await, [calls]);
+        assert_eq!(budgets.used_in_period(&name).await, Some(calls));
+    }
+    coordinator.shutdown().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_budget_in_a_future_period_returns_with_what_was_used() {
+    let dir = tempfile::tempdir().unwrap();
+    let (budgets, coordinator, now) = start_alone(dir.path()).await;
+    let quota = budgets.inner.cluster.quota();
+    let names = [
+        "requests/day/token:t1",
+        "requests/day/user:ana",
+        "requests/month/all",
+    ];
+    let names = names.map(|name| name.parse::<Name>().unwrap());
+    for name in &names {
+        budgets.set(name, 3, None).await.unwrap();
+    }
+    call(&budgets).await;
+
+    // As release 0.5.0 left them: 500 days ahead, and used up since.
+    for name in &names {
+        quota.begin_period(&name.key(), 20_500, 3).await.unwrap();
+    }
+    assert_eq!(used_of_each(&budgets).await, [3, 3, 3]);
+    // A node died in the middle of repairing one of them.
+    let interrupted = aiex_coordinator::LimitKind::InFlight { most: 3 };
+    let policy = aiex_coordinator::IsolationPolicy::Strict;
+    quota
+        .set_limit(&names[1].key(), interrupted, policy)
+        .await
+        .unwrap();
+
+    for _ in 0..2 {
+        budgets.begin_periods().await.unwrap();
+        assert_eq!(used_of_each(&budgets).await, [1, 1, 1]);
+    }
+    call(&budgets).await;
+    call(&budgets).await;
+    let refused = budgets.reserve(asking("ana", 10)).await.err().unwrap();
+    assert!(refused.message.contains("is used up"), "{refused}");
+
+    move_clock(&budgets, &now, DAY_MS).await;
+    assert_eq!(used_of_each(&budgets).await, [0, 0, 3]);
+    coordinator.shutdown().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_budget_is_not_used_up_while_its_rest_is_only_reserved() {
+    let dir = tempfile::tempdir().unwrap();
+    let (budgets, coordinator, _) = start_alone(dir.path()).await;
+    let name = "requests/day/user:ana".parse().unwrap();
+    budgets.set(&name, 1, None).await.unwrap();
+
+    let running = budgets.reserve(asking("ana", 10)).await.unwrap();
+    let refused = budgets.reserve(asking("ana", 10)).await.err().unwrap();
+    assert!(refused.message.contains("is reserved"), "{refused}");
+    let refusal = refused.refusal.unwrap();
+    assert_eq!((refusal.retryable, refusal.code), (true, None));
+    assert_eq!(refusal.retry_after_ms, Some(1_000));
+
+    drop(running);
+    call(&budgets).await;
+    let refused = budgets.reserve(asking("ana", 10)).await.err().unwrap();
+    assert!(
+        refused.message.contains("is used up; try again in 12 h"),
+        "{refused}"
+    );
     coordinator.shutdown().await.unwrap();
 }
 

@@ -54,8 +54,10 @@ impl TokenDirectory {
         let mut earlier = self.list().await?;
         earlier.retain(|it| it.user == parent.user && it.parent.is_some() && !is_of_worker(it));
         earlier.sort_by_key(|it| (it.revoked, -it.expires_unix_ms));
+        // A node that is unsure of the time takes no token for expired.
+        let retention_unix_ms = self.clock.retention_unix_ms().unwrap_or(i64::MIN);
         for (place, token) in (1..).zip(&earlier) {
-            if place >= TOKENS_MAX || token.still_valid(now).is_err() {
+            if place >= TOKENS_MAX || token.still_valid(retention_unix_ms).is_err() {
                 self.remove(token).await?;
             }
         }

@@ -90,8 +90,11 @@ impl TokenDirectory {
             ));
         }
         // a record is kept for as long as its ID token could be presented again
-        let is_over =
-            |it: &&TokenRecord| it.sign_on.as_ref().is_none_or(|it| it.ends_unix_ms <= now);
+        let retention_unix_ms = self.clock.retention_unix_ms().unwrap_or(i64::MIN);
+        let is_over = |old: &&TokenRecord| {
+            let sign_on = old.sign_on.as_ref();
+            sign_on.is_none_or(|sign_on| sign_on.ends_unix_ms <= retention_unix_ms)
+        };
         let (expired, unexpired): (Vec<_>, Vec<_>) =
             known.iter().partition(|it| it.expires_unix_ms <= now);
         if unexpired.len() >= WORKLOAD_TOKENS_MAX {

@@ -246,11 +246,17 @@ impl SessionStore {
         if !self.is_audited() {
             return Ok(Vec::new());
         }
-        event_audit::records(append, payloads, after, summary)
-            .iter()
-            .chain(&append.decisions)
-            .map(|record| seal_with_session(keys, record))
-            .collect()
+        event_audit::records(
+            append,
+            payloads,
+            after,
+            summary,
+            self.handle.clock().now_unix_ms(),
+        )
+        .iter()
+        .chain(&append.decisions)
+        .map(|record| seal_with_session(keys, record))
+        .collect()
     }
 
     /// Commits what `entry` seals with the data key; once more when a rotation has retired the one that this node knew.

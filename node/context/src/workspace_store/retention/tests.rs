@@ -135,3 +135,17 @@ fn the_limit_is_a_quarter_of_the_disk() {
     let limit = store(folder.path()).retention.limit_bytes();
     assert_eq!(limit, disk.f_blocks * disk.f_frsize / 4);
 }
+
+#[test]
+fn a_use_is_dated_by_the_clock_of_the_sweep() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = store(folder.path());
+    // The machine's own clock is decades behind this one.
+    store.date_with(|| day(40_000));
+    upload(&store, &files("# new"));
+
+    assert_eq!(store.sweep(day(40_001)).unwrap(), 0);
+    assert!(has(&store, "# new"));
+    store.sweep(day(40_100)).unwrap();
+    assert!(!has(&store, "# new"));
+}
