@@ -14,4 +14,5 @@ mod setters;
 mod shard_split;
 mod shared_forks;
 mod sign_on;
+mod templates;
 mod workers;

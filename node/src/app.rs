@@ -7,6 +7,7 @@ use crate::data_dir::DataDir;
 use crate::first_token::FirstTokens;
 use crate::security::{self, NodeSecrets};
 use crate::shutdown::{self, StopSignals};
+use crate::template_process::TemplateProcess;
 use crate::{llm_gateway, open_files, peer_settings, restore, tasks};
 use aiex_agent::{Agent, Dependencies};
 use aiex_api::{ClientTls, Life, Operations, Services};
@@ -99,7 +100,7 @@ impl App {
         let (kept, ours, known) = (journal.clone(), gateway.clone(), workspaces.clone());
         let mut parts = Dependencies::new(config.agent, kept, ours, known, agent_clock(&handle))?;
         parts.enforcer = Some(security.policy.clone());
-        let agent = Agent::new(in_cluster(parts, &handle));
+        let agent = start_agent(parts, &handle);
         let awaits_copies =
             config.cluster.founder.is_some() && handle.table().awaits_copies(handle.node_id());
         // One that waits for the others, or for a slow disk, looks for the first token when it has them.
@@ -286,6 +287,15 @@ fn client_tls(config: &NodeConfig) -> Result<Option<ClientTls>, aiex_api::Error>
 fn agent_clock(handle: &Handle) -> Arc<dyn aiex_agent::Clock> {
     let clock = handle.clock().clone();
     Arc::new(move || clock.now_unix_ms())
+}
+
+fn start_agent(dependencies: Dependencies, handle: &Handle) -> Agent {
+    let agent = Agent::new(in_cluster(dependencies, handle));
+    let process = TemplateProcess::default();
+    agent
+        .templates()
+        .render_own_with(move |job| process.render(job));
+    agent
 }
 
 /// Tells the agent what it needs to know of the cluster.

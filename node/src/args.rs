@@ -64,4 +64,7 @@ pub(crate) struct Args {
     /// Print the effective configuration, secrets redacted, and exit
     #[arg(long)]
     pub(crate) dump_config: bool,
+    /// Render one prompt template for the node that started this process, and exit
+    #[arg(long, hide = true)]
+    pub(crate) render_template: bool,
 }

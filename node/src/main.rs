@@ -18,6 +18,7 @@ mod security;
 mod shutdown;
 mod startup_hints;
 mod tasks;
+mod template_process;
 mod terminal;
 mod token_calibration;
 mod workers;
@@ -36,6 +37,9 @@ const EXIT_CONFIG: u8 = 78;
 
 fn main() -> ExitCode {
     let args = Args::parse();
+    if args.render_template {
+        return template_process::serve_one_job();
+    }
     if args.print_openapi {
         say(&format!("{:#}", aiex_api::openapi()));
         return ExitCode::SUCCESS;

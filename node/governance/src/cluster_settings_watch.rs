@@ -95,8 +95,8 @@ async fn learn_templates(services: &NodeParts) -> Result<(), String> {
         .registry_list_local(templates::NAMESPACE);
     let entries = entries.await.map_err(|error| error.to_string())?;
     let sources = templates::in_force(&templates::all(&entries));
-    let replaced = services.agent.templates().replace(&sources);
-    replaced.map_err(|error| error.message)
+    services.agent.templates().replace(sources);
+    Ok(())
 }
 
 /// Does this node's part of every rotation. Never ends by itself.

@@ -55,11 +55,15 @@ pub fn in_force(all: &Versions) -> BTreeMap<String, String> {
 /// Reads and changes the templates of a cluster.
 pub struct TemplateShelf {
     coordinator: Handle,
+    templates: Templates,
 }
 
 impl TemplateShelf {
-    pub const fn new(coordinator: Handle) -> Self {
-        Self { coordinator }
+    pub const fn new(coordinator: Handle, templates: Templates) -> Self {
+        Self {
+            coordinator,
+            templates,
+        }
     }
 
     pub async fn versions(&self) -> Result<Versions, Refusal> {
@@ -77,8 +81,14 @@ impl TemplateShelf {
         if Templates::built_in_source(name).is_none() {
             return Err(unknown(name));
         }
-        let checked = Templates::check(&sources);
-        checked.map_err(|error| Refusal::invalid(error.message, hint(&error.hint)))?;
+        if let Err(refusal) = self.check(sources).await {
+            // An earlier release may have stored several templates that fail now. They are reset one after the other.
+            let is_repair =
+                version.source.is_none() && self.check(in_force(&versions)).await.is_err();
+            if !is_repair {
+                return Err(refusal);
+            }
+        }
         let kept = versions.get(name);
         let last = kept.and_then(|kept| kept.last_key_value());
         let number = last.map_or(0, |(number, _)| *number).saturating_add(1);
@@ -96,6 +106,12 @@ impl TemplateShelf {
             self.forget(name, *old).await;
         }
         Ok(number)
+    }
+
+    async fn check(&self, sources: BTreeMap<String, String>) -> Result<(), Refusal> {
+        let templates = self.templates.clone();
+        let checked = crate::blocking(move || Ok(templates.check(&sources))).await??;
+        checked.map_err(|error| Refusal::invalid(error.message, hint(&error.hint)))
     }
 
     /// One too many does no harm: the next change tries again.

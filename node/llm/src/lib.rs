@@ -42,7 +42,7 @@ pub use metering_trait::{Bill, Intent, Meter, Outcome, Payer, Reservation, Unlim
 pub use provider::{OfflineEngine, Provider};
 pub use request::{ModelRequest, ToolSpec};
 pub use stream::{Reply, ReplyStream, StreamEvent};
-pub use template::{PromptContext, TEMPLATE_BYTES_MAX, Templates};
+pub use template::{PromptContext, RenderJob, TEMPLATE_BYTES_MAX, Templates};
 
 /// The name of the route, provider and model that need no model at all.
 pub const OFFLINE: &str = "offline";

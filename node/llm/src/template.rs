@@ -4,15 +4,18 @@
 //! equal bytes, so that a provider's prompt cache stays warm. The built-in templates are files in
 //! `templates/`; a cluster may put its own in their place, by name. What they may use is exactly
 //! [`PromptContext`].
+//!
+//! Fuel does not bound memory. So only the built-in templates are parsed and rendered here; a cluster's own go as a
+//! [`RenderJob`] to a renderer that the node provides, which can end a job without ending the node.
 
 use crate::error::{Error, ErrorKind};
 use aiex_session::Task;
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::Serde;
 use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
 /// Steps a template may take; a built-in one takes a few hundred.
 const FUEL: u64 = 50_000;
@@ -35,7 +38,7 @@ const SOURCES: [(&str, &str); 6] = [
 ];
 
 /// What a template may say about the project and the work. Empty text means unknown.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PromptContext {
     /// The Mix application, or the folder's name.
     pub project: String,
@@ -54,22 +57,62 @@ pub struct PromptContext {
     pub whole_files: bool,
 }
 
+/// One template to render, with all that it may include.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RenderJob {
+    /// The cluster's own templates by name; the others are built in.
+    pub sources: BTreeMap<String, String>,
+    pub name: String,
+    /// The template is rendered once with each.
+    pub contexts: Vec<PromptContext>,
+}
+
+impl RenderJob {
+    /// Renders in this process, with no bound on its memory, time or stack.
+    ///
+    /// # Errors
+    /// As [`Templates::render`].
+    pub fn run_unbounded(&self) -> Result<Vec<String>, Error> {
+        let environment = environment(self.sources.clone())?;
+        let texts = self.contexts.iter();
+        texts
+            .map(|context| rendered(&environment, &self.name, context))
+            .collect()
+    }
+}
+
+type Renderer = Box<dyn Fn(&RenderJob) -> Result<Vec<String>, Error> + Send + Sync>;
+
 /// The templates in force. Clones are the same.
-#[derive(Debug, Clone)]
-pub struct Templates {
-    environment: Arc<RwLock<Arc<Environment<'static>>>>,
+#[derive(Clone)]
+pub struct Templates(Arc<TemplateSet>);
+
+struct TemplateSet {
+    built_in: Environment<'static>,
+    /// The sources that the cluster has put in the place of built-in ones, by name.
+    own: RwLock<BTreeMap<String, String>>,
+    renderer: OnceLock<Renderer>,
 }
 
 impl Templates {
-    /// Parses the built-in templates.
+    /// Starts with the built-in templates.
     ///
     /// # Errors
-    /// [`ErrorKind::Template`] when one does not parse, which its tests exclude.
+    /// [`ErrorKind::Template`] when the engine refuses its settings, which the tests exclude.
     pub fn built_in() -> Result<Self, Error> {
-        let environment = environment(&BTreeMap::new())?;
-        Ok(Self {
-            environment: Arc::new(RwLock::new(Arc::new(environment))),
-        })
+        Ok(Self(Arc::new(TemplateSet {
+            built_in: environment(BTreeMap::new())?,
+            own: RwLock::default(),
+            renderer: OnceLock::new(),
+        })))
+    }
+
+    /// Says what runs the cluster's own templates, which fail without it. Only the first call counts.
+    pub fn render_own_with(
+        &self,
+        renderer: impl Fn(&RenderJob) -> Result<Vec<String>, Error> + Send + Sync + 'static,
+    ) {
+        self.0.renderer.get_or_init(|| Box::new(renderer));
     }
 
     /// The names that can be rendered.
@@ -86,11 +129,11 @@ impl Templates {
     }
 
     /// Checks that sources, by name, can stand in the place of the built-in ones: every template still renders, whatever is
-    /// known of a project.
+    /// known of a project. Blocks.
     ///
     /// # Errors
     /// [`ErrorKind::Template`] with the reason, [`ErrorKind::Limit`] above [`TEMPLATE_BYTES_MAX`].
-    pub fn check(sources: &BTreeMap<String, String>) -> Result<(), Error> {
+    pub fn check(&self, sources: &BTreeMap<String, String>) -> Result<(), Error> {
         for (name, source) in sources {
             if Self::built_in_source(name).is_none() {
                 let known: Vec<_> = Self::names().collect();
@@ -104,27 +147,20 @@ impl Templates {
                 return Err(too_large(name, TEMPLATE_BYTES_MAX));
             }
         }
-        let environment = environment(sources)?;
         for name in Self::names() {
-            for context in [PromptContext::default(), PromptContext::full()] {
-                rendered(&environment, name, &context)?;
-            }
+            self.run(&RenderJob {
+                sources: sources.clone(),
+                name: name.to_owned(),
+                contexts: vec![PromptContext::default(), PromptContext::full()],
+            })?;
         }
         Ok(())
     }
 
     /// Puts sources, by name, in the place of the built-in ones; names that are missing are built in again. What is being
     /// rendered ends as it began.
-    ///
-    /// # Errors
-    /// [`ErrorKind::Template`] when one does not parse; the templates then stay as they were.
-    pub fn replace(&self, sources: &BTreeMap<String, String>) -> Result<(), Error> {
-        let next = Arc::new(environment(sources)?);
-        *self
-            .environment
-            .write()
-            .unwrap_or_else(PoisonError::into_inner) = next;
-        Ok(())
+    pub fn replace(&self, sources: BTreeMap<String, String>) {
+        *self.0.own.write().unwrap_or_else(PoisonError::into_inner) = sources;
     }
 
     /// The template of a task; undo needs no model and has none.
@@ -139,15 +175,35 @@ impl Templates {
         }
     }
 
-    /// Renders a template. `context` is a [`PromptContext`] or anything with its fields.
+    /// Renders a template. Blocks while the cluster has templates of its own.
     ///
     /// # Errors
-    /// [`ErrorKind::Template`] for an unknown name, an undefined variable, no fuel left, or a
-    /// result over 1 MiB.
-    pub fn render<C: Serialize>(&self, name: &str, context: &C) -> Result<String, Error> {
-        let environment = self.environment.read();
-        let environment = Arc::clone(&environment.unwrap_or_else(PoisonError::into_inner));
-        rendered(&environment, name, context)
+    /// [`ErrorKind::Template`] for an unknown name, an undefined variable, no fuel left, or what the renderer refuses;
+    /// [`ErrorKind::Limit`] for a result over 1 MiB.
+    pub fn render(&self, name: &str, context: &PromptContext) -> Result<String, Error> {
+        let sources = self
+            .0
+            .own
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        if sources.is_empty() {
+            return rendered(&self.0.built_in, name, context);
+        }
+        let texts = self.run(&RenderJob {
+            sources,
+            name: name.to_owned(),
+            contexts: vec![context.clone()],
+        })?;
+        Ok(texts.concat())
+    }
+
+    fn run(&self, job: &RenderJob) -> Result<Vec<String>, Error> {
+        let renderer = self.0.renderer.get().ok_or_else(|| {
+            let message = "this node cannot render the cluster's own templates";
+            Error::new(ErrorKind::Template, message)
+        })?;
+        renderer(job)
     }
 }
 
@@ -167,26 +223,26 @@ impl PromptContext {
     }
 }
 
-fn environment(sources: &BTreeMap<String, String>) -> Result<Environment<'static>, Error> {
+fn environment(sources: BTreeMap<String, String>) -> Result<Environment<'static>, Error> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_auto_escape_callback(|_| AutoEscape::None);
     environment.set_syntax(layout()?);
     environment.set_fuel(Some(FUEL));
-    for (name, built_in) in SOURCES {
-        let added = match sources.get(name) {
-            Some(source) => environment.add_template_owned(name, source.clone()),
-            None => environment.add_template(name, built_in),
-        };
-        added.map_err(|error| broken(name, &error))?;
-    }
+    // Parsed when first used, so that a broken template does not fail those that do not include it.
+    environment.set_loader(move |name| {
+        let source = sources.get(name).map(String::as_str);
+        Ok(source
+            .or_else(|| Templates::built_in_source(name))
+            .map(str::to_owned))
+    });
     Ok(environment)
 }
 
-fn rendered<C: Serialize>(
+fn rendered(
     environment: &Environment<'static>,
     name: &str,
-    context: &C,
+    context: &PromptContext,
 ) -> Result<String, Error> {
     let template = environment.get_template(name);
     let template = template.map_err(|error| broken(name, &error))?;

@@ -106,6 +106,7 @@ fn freed(block: *mut u8) {
 #[cold]
 #[inline(never)]
 fn sample(address: usize, bytes: usize) {
+    crate::allocation_limit::count(bytes);
     let claim = |slot: &usize| {
         ADDRESSES[*slot]
             .compare_exchange(0, address, Relaxed, Relaxed)

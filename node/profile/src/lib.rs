@@ -3,10 +3,12 @@
 //! A profile has names of functions and numbers, never data.
 
 mod allocation_count;
+mod allocation_limit;
 mod cpu;
 mod heap;
 
 pub use allocation_count::{Allocations, allocations};
+pub use allocation_limit::exit_after_allocating;
 pub use cpu::{CpuProfiler, Error};
 pub use heap::{SamplingAllocator, is_heap_undercounted, live_heap};
 use std::collections::BTreeMap;

@@ -23,7 +23,10 @@ impl TemplateService {
     pub(crate) fn new(services: &Services) -> Self {
         Self {
             clock: services.coordinator.clock().clone(),
-            shelf: TemplateShelf::new(services.coordinator.clone()),
+            shelf: TemplateShelf::new(
+                services.coordinator.clone(),
+                services.agent.templates().clone(),
+            ),
         }
     }
 }

@@ -2,6 +2,12 @@
 
 use super::*;
 
+fn in_this_process() -> Templates {
+    let templates = Templates::built_in().unwrap();
+    templates.render_own_with(RenderJob::run_unbounded);
+    templates
+}
+
 fn context() -> PromptContext {
     PromptContext {
         project: "shop".into(),
@@ -17,7 +23,7 @@ fn context() -> PromptContext {
 
 #[test]
 fn every_template_renders_with_a_full_and_with_an_empty_context() {
-    let templates = Templates::built_in().unwrap();
+    let templates = in_this_process();
     for name in Templates::names() {
         let full = templates.render(name, &context()).unwrap();
         let empty = templates.render(name, &PromptContext::default()).unwrap();
@@ -33,7 +39,7 @@ fn every_template_renders_with_a_full_and_with_an_empty_context() {
 
 #[test]
 fn standing_text_is_small() {
-    let templates = Templates::built_in().unwrap();
+    let templates = in_this_process();
     for name in Templates::names() {
         let standing = PromptContext {
             may_edit: true,
@@ -46,20 +52,14 @@ fn standing_text_is_small() {
 
 #[test]
 fn facts_are_carried_exactly_and_never_rendered() {
-    let text = Templates::built_in()
-        .unwrap()
-        .render("explain", &context())
-        .unwrap();
+    let text = in_this_process().render("explain", &context()).unwrap();
     assert!(text.contains(&context().facts), "{text}");
     assert!(text.contains("`\\\\`"), "{text}");
 }
 
 #[test]
 fn equal_contexts_give_equal_bytes() {
-    let (one, two) = (
-        Templates::built_in().unwrap(),
-        Templates::built_in().unwrap(),
-    );
+    let (one, two) = (in_this_process(), in_this_process());
     for name in Templates::names() {
         assert_eq!(
             one.render(name, &context()).unwrap(),
@@ -70,10 +70,9 @@ fn equal_contexts_give_equal_bytes() {
 
 #[test]
 fn an_undefined_variable_and_an_unknown_name_are_errors() {
-    let templates = Templates::built_in().unwrap();
-    let error = templates
-        .render("ask", &serde_json::json!({"project": "x"}))
-        .unwrap_err();
+    let templates = in_this_process();
+    templates.replace(one("ask", "{{ projekt }}"));
+    let error = templates.render("ask", &context()).unwrap_err();
     assert_eq!(error.kind, ErrorKind::Template);
     assert!(error.message.contains("undefined"), "{error}");
     assert_eq!(
@@ -91,24 +90,22 @@ fn one(name: &str, source: &str) -> BTreeMap<String, String> {
 
 #[test]
 fn a_runaway_template_runs_out_of_fuel() {
-    let templates = Templates::built_in().unwrap();
-    templates.replace(&one("ask", RUNAWAY)).unwrap();
+    let templates = in_this_process();
+    templates.replace(one("ask", RUNAWAY));
     let error = templates.render("ask", &context()).unwrap_err();
     assert!(error.message.contains("fuel"), "{error}");
 }
 
 #[test]
 fn a_clusters_own_template_stands_in_every_clone_until_it_is_gone() {
-    let templates = Templates::built_in().unwrap();
+    let templates = in_this_process();
     let (elsewhere, before) = (templates.clone(), templates.render("ask", &context()));
-    templates
-        .replace(&one("elixir", "We write {{ project }}."))
-        .unwrap();
+    templates.replace(one("elixir", "We write {{ project }}."));
     let ask = elsewhere.render("ask", &context()).unwrap();
     assert!(ask.starts_with("We write shop."), "{ask}");
-    assert!(templates.replace(&one("ask", "{% if %}")).is_err());
-    assert_eq!(elsewhere.render("ask", &context()).unwrap(), ask);
-    templates.replace(&BTreeMap::new()).unwrap();
+    templates.replace(one("explain", "{% if %}"));
+    assert_eq!(elsewhere.render("ask", &context()), before);
+    templates.replace(BTreeMap::new());
     assert_eq!(elsewhere.render("ask", &context()), before);
 }
 
@@ -130,10 +127,18 @@ fn a_template_that_would_fail_later_is_refused_now() {
         ("ask", long.as_str(), "bytes"),
         ("poem", "x", "no template"),
     ] {
-        let error = Templates::check(&one(name, source)).unwrap_err();
+        let error = in_this_process().check(&one(name, source)).unwrap_err();
         assert!(error.message.contains(reason), "{source:.40}: {error}");
     }
-    assert_eq!(Templates::check(&one("ask", &swollen)), Ok(()));
+    assert_eq!(in_this_process().check(&one("ask", &swollen)), Ok(()));
+}
+
+#[test]
+fn a_clusters_own_template_is_never_run_without_a_renderer() {
+    let templates = Templates::built_in().unwrap();
+    assert!(templates.render("ask", &context()).is_ok());
+    templates.replace(one("ask", "plain text"));
+    assert!(templates.render("ask", &context()).is_err());
 }
 
 #[test]
