@@ -10,6 +10,7 @@ mod incremental_backup;
 mod key_rotation;
 mod policy;
 mod redaction;
+mod refusals;
 mod setters;
 mod shard_split;
 mod shared_forks;

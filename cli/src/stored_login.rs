@@ -11,7 +11,7 @@ use aiex_client::{Config, Endpoints, Token};
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{Login, RenewSignOnRequest};
 use serde::{Deserialize, Serialize};
-use std::fs::{self, File};
+use std::fs::{self, File, TryLockError};
 use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration, UNIX_EPOCH};
@@ -34,6 +34,13 @@ pub(crate) struct StoredLogin {
     pub(crate) expires_unix_ms: i64,
     renewal: String,
     renew_unix_ms: i64,
+}
+
+/// A login that a newer one has replaced on this machine.
+pub(crate) struct ReplacedLogin {
+    pub(crate) token: String,
+    /// Whether a program on this machine still runs with it.
+    pub(crate) is_in_use: bool,
 }
 
 impl LoginFile {
@@ -63,19 +70,15 @@ impl LoginFile {
 
     /// A token that a thread renews for as long as anybody holds it.
     pub(crate) fn token(self) -> Result<Option<Token>, Error> {
+        // Taken before the login is read, so that a login in between sees it.
+        let in_use = self.path.exists().then(|| self.mark_in_use()).flatten();
         let Some(login) = self.current()? else {
             return Ok(None);
         };
         let token = Token::new(&login.token)?;
         let held = token.clone();
-        thread::spawn(move || self.keep_renewing(&held, login));
+        thread::spawn(move || self.keep_renewing(&held, login, in_use));
         Ok(Some(token))
-    }
-
-    /// True while the stored token has not expired.
-    pub(crate) fn has_valid_token(&self) -> bool {
-        let stored = self.read().ok().flatten();
-        stored.is_some_and(|login| now_unix_ms() < login.expires_unix_ms)
     }
 
     /// The login, renewed if half of its time is over.
@@ -122,9 +125,22 @@ impl LoginFile {
         }
     }
 
-    pub(crate) fn save(&self, login: &Login) -> Result<(), Error> {
+    /// Stores a new login, and returns the one that it replaces.
+    pub(crate) fn save(&self, login: &Login) -> Result<Option<ReplacedLogin>, Error> {
         let _turn = self.lock()?;
-        self.write(StoredLogin::of(login)).map(drop)
+        let earlier = self.read().ok().flatten();
+        self.write(StoredLogin::of(login))?;
+
+        // Programs that start from now on lock a new file, as they use the new login.
+        let users = self.users_file();
+        let is_in_use = File::open(&users)
+            .is_ok_and(|file| matches!(file.try_lock(), Err(TryLockError::WouldBlock)));
+        let _absent_if_nobody_used_it = fs::remove_file(&users);
+
+        Ok(earlier.map(|earlier| ReplacedLogin {
+            token: earlier.token,
+            is_in_use,
+        }))
     }
 
     /// Removes the login, and returns its latest renewal if it has one.
@@ -135,7 +151,7 @@ impl LoginFile {
         Ok(renewal.filter(|it| !it.is_empty()))
     }
 
-    fn keep_renewing(&self, token: &Token, mut login: StoredLogin) {
+    fn keep_renewing(&self, token: &Token, mut login: StoredLogin, mut in_use: Option<File>) {
         while token.is_shared() && !login.renewal.is_empty() {
             let expires = UNIX_EPOCH + Duration::from_millis(login.expires_unix_ms.unsigned_abs());
             let _was_sound = token.replace(&login.token, Some(expires));
@@ -144,7 +160,8 @@ impl LoginFile {
                 continue;
             }
             match self.current() {
-                Ok(Some(next)) if !next.is_due() => login = next,
+                // It may be that of a newer login, which has another lock.
+                Ok(Some(next)) if !next.is_due() => (login, in_use) = (next, self.mark_in_use()),
                 Ok(None) => break,
                 Err(error) if is_final(&error) => break,
                 _ => thread::sleep(RETRY_AFTER),
@@ -152,6 +169,20 @@ impl LoginFile {
         }
         // from now on the cluster says what is wrong with it
         let _was_sound = token.replace(&login.token, None);
+
+        while in_use.is_some() && token.is_shared() {
+            thread::sleep(LOOK_EVERY);
+        }
+    }
+
+    /// Tells a later `aiex login` that this program uses the stored login, for as long as the returned file is open.
+    fn mark_in_use(&self) -> Option<File> {
+        let file = File::create(self.users_file()).ok()?;
+        file.lock_shared().ok().map(|()| file)
+    }
+
+    fn users_file(&self) -> PathBuf {
+        self.path.with_extension("in-use")
     }
 
     /// A damaged file is no login.

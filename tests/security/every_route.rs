@@ -171,7 +171,7 @@ fn every_role_rpc_and_ownership_is_decided_as_the_table_says_and_recorded() -> R
     for call in calls.iter().filter(|call| call.0.contains("SignOn")) {
         call.is_denied(&company, "nobody", foreign)?;
     }
-    assert_eq!(company.records("--action sign_on")?.len(), 5);
+    assert_eq!(company.records("--action sign_on")?.len(), 6);
     assert!(
         calls.len() > 50 && wrong.is_empty(),
         "{} calls: {wrong:#?}",

@@ -1,7 +1,7 @@
 //! Login, renewal, group changes, revocation and expiry against the certified OpenID provider `oidc-provider`.
 
 use crate::security::console::fetch;
-use crate::security::harness::{Background, Company, WITHIN, Words, assert_has, text};
+use crate::security::harness::{Background, Company, WITHIN, Words, assert_has, items, text};
 use aiex_tests::{CommandLine, installed, run_to_end, wait_for_exit, wait_until};
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
@@ -142,6 +142,41 @@ fn revoking_a_users_tokens_frees_the_name_after_a_logout() -> Result<()> {
     company.admin.ends(0, revoke)?;
     assert_has(&company.admin.ends(1, revoke)?, "found no token");
     assert_has(&login(&ana, "twin", "")?, "logged in as ana@example.com (");
+    Ok(())
+}
+
+#[test]
+fn a_new_login_ends_the_earlier_one_unless_a_program_uses_it() -> Result<()> {
+    let (_provider, company) = IdentityProvider::start(1, "")?;
+    let ana = company.admin.clone().with_token(None);
+    let log_in = || {
+        assert_has(&login(&ana, "ana", "")?, "logged in");
+        text(&ana.json("show token")?["token"])
+    };
+    let answer_to = |token: &str| company.http(0, token, "/v1/models", None);
+
+    let first = log_in()?;
+    ana.ends(0, "explain code lib/shop.ex")?;
+    let second = log_in()?;
+    let (status, body) = answer_to(&first)?;
+    assert_eq!((status, answer_to(&second)?.0), (401, 200));
+    assert_has(&body, "replaced");
+
+    let attached = Background::start(&mut ana.command(["attach", "session", "--json"])?)?;
+    attached.line_with("caught_up")?;
+    log_in()?;
+    assert_eq!(answer_to(&second)?.0, 200);
+    ana.ends(0, "create note still-here")?;
+    attached.line_with("still-here")?;
+
+    // Neither is revoked, which would stop the tasks that it has sent to workers.
+    assert_eq!(company.records("--action token.withdrawn")?.len(), 2);
+    let listed = ana.json("list tokens")?;
+    for token in [first, second] {
+        let mut tokens = items(&listed["tokens"]).iter();
+        let known = tokens.find(|known| known["token_id"] == token[5..21]);
+        assert_eq!(known.context("not listed")?["revoked"], false);
+    }
     Ok(())
 }
 

@@ -6,12 +6,12 @@ use crate::error::Error;
 use crate::exit_code::Exit;
 use crate::invocation::{Invocation, client_config};
 use crate::output::printable;
-use crate::stored_login::{LoginFile, is_final};
+use crate::stored_login::{LoginFile, ReplacedLogin, is_final};
 use aiex_client::Client;
 use aiex_proto::code::ErrorCode;
 use aiex_proto::v1::{
-    BeginSignOnRequest, ExchangeIdTokenRequest, FinishSignOnRequest, Login, RevokeRenewalRequest,
-    RevokeTokenRequest, WhoAmIRequest,
+    BeginSignOnRequest, EndReplacedLoginRequest, ExchangeIdTokenRequest, FinishSignOnRequest,
+    Login, RevokeRenewalRequest, RevokeTokenRequest, WhoAmIRequest,
 };
 use browser_callback::BrowserCallback;
 use serde_json::json;
@@ -53,8 +53,8 @@ pub(super) fn login(
         };
         tokio::time::timeout(PATIENCE, flow).await.map_err(late)?
     })?;
-    let replaces_one = !id_token_stdin && file.has_valid_token();
-    file.save(&login)?;
+    let replaced = file.save(&login)?;
+    let notice = replaced.and_then(|replaced| end_replaced(invocation, &file, replaced));
     let Login {
         user, roles, team, ..
     } = &login;
@@ -66,8 +66,8 @@ pub(super) fn login(
         };
         printable(&format!("logged in as {user} ({}){team}", roles.join(", "))).into_owned()
     })?;
-    if replaces_one {
-        output.note("the earlier login on this machine stays valid until it expires, for the tasks that use it; to revoke a login, run `aiex logout` before you log in again");
+    if let Some(notice) = notice {
+        output.warn(&printable(&notice));
     }
     if login.renewal.is_empty() && !id_token_stdin {
         output.warn(
@@ -118,6 +118,33 @@ pub(super) fn show_token(invocation: &Invocation) -> Result<Exit, Error> {
         |_| login.token.clone(),
     )?;
     Ok(Exit::Done)
+}
+
+/// Ends the login that the new one has replaced. Returns a warning if it is still valid.
+fn end_replaced(
+    invocation: &Invocation,
+    file: &LoginFile,
+    replaced: ReplacedLogin,
+) -> Option<String> {
+    let request = EndReplacedLoginRequest {
+        token: replaced.token,
+        in_use: replaced.is_in_use,
+    };
+    let ended = invocation.block_on(async {
+        let client = file.route(None)?.connect().await?;
+        Ok(client.end_replaced_login(request).await?)
+    });
+
+    match ended {
+        Ok(_) => replaced.is_in_use.then(|| {
+            "another aiex on this machine still uses the earlier login, which ends when its present token expires".to_owned()
+        }),
+        // It had ended already.
+        Err(error) if is_final(&error) => None,
+        Err(error) => Some(format!(
+            "the earlier login on this machine could not be ended: {error}; find it with `aiex list tokens`, and end it with `aiex revoke token ID`"
+        )),
+    }
 }
 
 /// Only warns on failure: the login is already gone from this machine.

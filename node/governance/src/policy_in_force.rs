@@ -36,6 +36,13 @@ pub struct StoredPolicy {
     pub set_unix_ms: i64,
 }
 
+/// What the first event of a session says about it.
+#[derive(Default)]
+struct SessionOrigin {
+    project: String,
+    owner: String,
+}
+
 /// Decides, and records what it decided.
 pub struct PolicyInForce {
     coordinator: Handle,
@@ -163,31 +170,44 @@ impl PolicyInForce {
         if !self.guards_projects() {
             return Ok(());
         }
-        let project = Box::pin(self.project_of(session)).await?;
-        self.require(user, &project, Vec::new()).map(drop)
+        let origin = Box::pin(self.origin_of(session)).await?;
+        self.require_session(user, &origin).map(drop)
     }
 
     /// The same, and tells the call's record also while no rule is about projects: a dry run of the first one needs it.
     pub async fn open_session(&self, user: &str, session: SessionId) -> Result<(), Refusal> {
-        let project = match self.project_of(session).await {
+        let origin = match self.origin_of(session).await {
             // who reads the session says better what is wrong with it
             Err(refusal) if !refusal.retryable() && !self.guards_projects() => return Ok(()),
-            project => project?,
+            origin => origin?,
         };
-        let decided = self.record_of("", &self.require(user, &project, Vec::new())?);
+        let decided = self.record_of("", &self.require_session(user, &origin)?);
         audit::about(&decided.resource, decided.details.into());
         Ok(())
+    }
+
+    /// A denial names the project and its rule, so only the session's owner, who knows the project, is told all of it.
+    fn require_session(&self, user: &str, origin: &SessionOrigin) -> Result<Ruling, Refusal> {
+        let required = self.require(user, &origin.project, Vec::new());
+        required.map_err(|refusal| match user == origin.owner {
+            true => refusal,
+            false => Refusal::new(
+                ErrorCode::PermissionDenied,
+                "the policy has closed this session's project to you",
+                "see: aiex show policy",
+            ),
+        })
     }
 
     fn guards_projects(&self) -> bool {
         self.policy.borrow().1.guards_projects()
     }
 
-    async fn project_of(&self, session: SessionId) -> Result<String, Refusal> {
+    async fn origin_of(&self, session: SessionId) -> Result<SessionOrigin, Refusal> {
         let first = self.journal.read(session, 0, 1).await?.pop();
         Ok(match first.map(|first| first.event) {
-            Some(Event::SessionCreated { project, .. }) => project,
-            _ => String::new(),
+            Some(Event::SessionCreated { project, owner, .. }) => SessionOrigin { project, owner },
+            _ => SessionOrigin::default(),
         })
     }
 

@@ -62,7 +62,7 @@ impl NodeParts {
         if action != Action::ClusterRead {
             self.coordinator.check_member()?;
         }
-        // operators must see what is wrong
+        // Operators must see what is wrong. What they change is checked again, by a quorum.
         if self.journal.is_audited()
             && !matches!(
                 action,

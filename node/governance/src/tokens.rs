@@ -2,9 +2,10 @@
 //!
 //! Memory lasts until this node hears of any change of the register, which takes a connected node milliseconds; then
 //! whatever runs in a token's name is looked at again, too. A node that is cut off hears when it is connected again:
-//! until then nothing is written through it, and after `cluster.isolation_ms_max` it believes no token.
+//! until then it lets nobody change the cluster, and after `cluster.isolation_ms_max` it believes no token.
 
 mod console;
+mod logins;
 mod people;
 mod workers;
 
@@ -112,6 +113,28 @@ impl TokenDirectory {
         Ok(principal)
     }
 
+    /// Tells who presents a token by the record that a quorum has committed. This node's own copy may lack a revocation.
+    pub async fn authenticate_by_quorum(&self, text: &str) -> Result<Principal, Refusal> {
+        let presented = PresentedToken::parse(text).map_err(unbelieved)?;
+        let mut record = self.committed(presented.id()).await?;
+        // A worker's token changes nothing outside of its session.
+        if let Some(parent) = record
+            .parent
+            .as_ref()
+            .filter(|_| !workers::is_of_worker(&record))
+        {
+            let parent = self.committed(parent).await?;
+            console::narrow_to_parent(&mut record, &parent);
+        }
+        verify(&record, &presented, self.clock.now_unix_ms()).map_err(|error| ended(&record, error))
+    }
+
+    async fn committed(&self, token_id: &str) -> Result<TokenRecord, Refusal> {
+        let found = self.find(token_id).await?;
+        let (record, _) = found.ok_or_else(|| unbelieved(aiex_security::Error::TokenUnknown))?;
+        Ok(record)
+    }
+
     /// Notes that the first token has reached its owner. Without a quorum the next use notes it.
     async fn note_first_use(&self, token_id: &str) {
         let noting = async {
@@ -190,9 +213,7 @@ impl TokenDirectory {
         {
             return decode(&entry.value);
         }
-        let found = self.find(token_id).await?;
-        let (record, _) = found.ok_or_else(|| unbelieved(aiex_security::Error::TokenUnknown))?;
-        Ok(record)
+        self.committed(token_id).await
     }
 
     /// Makes a token that opens nothing before [`Self::accept_first`]: its text can be kept first.

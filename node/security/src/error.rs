@@ -16,6 +16,8 @@ pub enum Error {
     TokenExpired,
     #[error("the token was revoked")]
     TokenRevoked,
+    #[error("the login was replaced by a newer one")]
+    TokenReplaced,
     #[error("{field} is not valid: {reason}")]
     Request { field: &'static str, reason: String },
     #[error("unknown role `{name}`")]
@@ -88,6 +90,7 @@ impl Error {
             Self::TokenUnknown | Self::TokenExpired | Self::TokenRevoked => {
                 "ask for a new token: `aiex create token`".into()
             }
+            Self::TokenReplaced => "log in again: `aiex login`".into(),
             Self::Request { .. } => "change that field and try again".into(),
             Self::UnknownRole { .. } => {
                 format!(

@@ -65,6 +65,9 @@ pub struct SignOnRecord {
     pub previous: Option<(String, i64)>,
     /// True once an administrator has revoked it: only then may another account have the user's name.
     pub frees_name: bool,
+    /// When a newer login took its place. It opens nothing since then, but what was started with it goes on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced_unix_ms: Option<i64>,
 }
 
 impl TokenRecord {
@@ -79,6 +82,11 @@ impl TokenRecord {
             ..sign_on
         });
         Ok(next)
+    }
+
+    /// See [`SignOnRecord::replaced_unix_ms`].
+    pub fn replaced_unix_ms(&self) -> Option<i64> {
+        self.sign_on.as_ref()?.replaced_unix_ms
     }
 
     /// Says why the token no longer opens anything, if so.
@@ -240,6 +248,9 @@ pub fn verify(
         }
     }
     record.still_valid(now_unix_ms)?;
+    if record.replaced_unix_ms().is_some() {
+        return Err(Error::TokenReplaced);
+    }
     Ok(Principal {
         teams: Vec::new(),
         user: record.user.clone(),

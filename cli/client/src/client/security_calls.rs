@@ -42,6 +42,8 @@ unary! {
     Once SignOnClient.renew_sign_on(RenewSignOnRequest) -> Login;
     /// Revokes a login's refresh token at the identity provider.
     Once SignOnClient.revoke_renewal(RevokeRenewalRequest) -> RevokeRenewalReply;
+    /// Ends a login that a newer one has replaced.
+    Idempotent SignOnClient.end_replaced_login(EndReplacedLoginRequest) -> EndReplacedLoginReply;
     /// Exchanges a CI job's ID token. A retry may leave an unused token, which expires.
     Idempotent SignOnClient.exchange_id_token(ExchangeIdTokenRequest) -> Login;
     /// Replaces the keys that sign audit checkpoints.

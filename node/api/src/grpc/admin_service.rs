@@ -230,6 +230,8 @@ fn role_from_wire(name: &str) -> Result<AccessRole, Refusal> {
 }
 
 fn token_to_wire(record: TokenRecord) -> v1::TokenInfo {
+    // Clients show a login that was replaced as expired at that moment.
+    let replaced_unix_ms = record.replaced_unix_ms().unwrap_or(i64::MAX);
     v1::TokenInfo {
         token_id: record.token_id,
         user: record.user,
@@ -237,7 +239,7 @@ fn token_to_wire(record: TokenRecord) -> v1::TokenInfo {
         scopes: record.scopes,
         label: record.label,
         created_unix_ms: record.created_unix_ms,
-        expires_unix_ms: record.expires_unix_ms,
+        expires_unix_ms: record.expires_unix_ms.min(replaced_unix_ms),
         revoked: record.revoked,
         frees_name: record.sign_on.as_ref().is_some_and(|it| it.frees_name),
         renewable_until_unix_ms: record.sign_on.map_or(0, |it| it.ends_unix_ms),

@@ -38,18 +38,26 @@ impl Audit for AuditService {
         let (limit, mut newest) = (wanted.limit.clamp(1, LISTED_MAX) as usize, BTreeMap::new());
         let mut missing = Vec::new();
         let left_out = wanted.allow_incomplete.then_some(&mut missing);
-        let partial =
-            audit_search::search(&self.0, wanted.since_unix_ms, left_out, |logged, record| {
+        let partial = audit_search::search(
+            &self.0,
+            wanted.since_unix_ms,
+            left_out,
+            |mut logged, record| {
                 // an administrator sees nothing of what happens inside sessions
                 let is_visible = record.user == permit.principal().user
                     || permit.scope() == Scope::Any && (sees_sessions || !logged.is_of_session);
                 if is_visible && fits(wanted, &record) {
-                    newest.insert((record.at_unix_ms, logged.id), logged);
+                    let place = (record.at_unix_ms, logged.id);
+                    if !sees_sessions && !logged.is_of_session && may_reveal_project(&record) {
+                        logged.body = serde_json::to_vec(&without_project(record)).ok();
+                    }
+                    newest.insert(place, logged);
                 }
                 let ((dropped_at, _), _) = (newest.len() > limit).then(|| newest.pop_first())??;
                 Some(dropped_at)
-            })
-            .await?;
+            },
+        )
+        .await?;
         Ok(Response::new(v1::ListAuditReply {
             entries: newest.into_values().map(entry_to_wire).collect(),
             partial,
@@ -268,6 +276,30 @@ async fn refuse_if_held(services: &Services, session: SessionId) -> Result<(), R
             "see: aiex show audit",
         ))
     })
+}
+
+/// Tells whether a record may name the project of a session that its reader is refused.
+///
+/// The policy decides about a session's project before anybody asks whose session it is, and a stream is recorded as a
+/// success before it is refused. So the outcome does not say whether the reader was let in.
+fn may_reveal_project(record: &AuditRecord) -> bool {
+    let Some(request) = record.details.get("request") else {
+        return false;
+    };
+    // The denial of a whole project does not say whether its user named the project, or only one of its sessions.
+    let is_project_denial =
+        record.outcome == audit::DENIED && request["project"] == record.resource.as_str();
+    is_project_denial || !record.session.is_empty()
+}
+
+/// Leaves out the policy's request and explanation, which name the project. The stored record keeps them for auditors.
+fn without_project(mut record: AuditRecord) -> AuditRecord {
+    let request = record.details.remove("request");
+    if request.is_some_and(|request| request["project"] == record.resource.as_str()) {
+        record.resource.clear();
+    }
+    record.details.remove("explanation");
+    record
 }
 
 fn fits(wanted: &v1::ListAuditRequest, record: &AuditRecord) -> bool {

@@ -113,6 +113,7 @@ impl SignOn for SignOnService {
             ends_unix_ms,
             previous: None,
             frees_name: false,
+            replaced_unix_ms: None,
         });
         let login = Some(self.admit(provider, identity, minted, 0).await?);
         Ok(Response::new(v1::FinishSignOnReply {
@@ -144,7 +145,7 @@ impl SignOn for SignOnService {
         let sign_on = token
             .sign_on
             .clone()
-            .filter(|it| now < it.ends_unix_ms && !token.revoked)
+            .filter(|it| now < it.ends_unix_ms && it.replaced_unix_ms.is_none() && !token.revoked)
             .ok_or_else(ended)?;
         // The provider may have ended the old refresh token: whatever fails from here on, the caller needs the new one.
         let (identity, renewal) = match provider.renew(&refresh_token, now).await {
@@ -195,6 +196,20 @@ impl SignOn for SignOnService {
         }
         let revoked = provider.revoke(&refresh_token).await.map_err(refused)?;
         Ok(Response::new(v1::RevokeRenewalReply { revoked }))
+    }
+
+    async fn end_replaced_login(
+        &self,
+        request: Request<v1::EndReplacedLoginRequest>,
+    ) -> Result<Response<v1::EndReplacedLoginReply>, Status> {
+        audit::describe(|record| record.action = "sign_on.end_replaced".to_owned());
+        let _place = self.enter(&self.sign_ons)?;
+        let v1::EndReplacedLoginRequest { token, in_use } = request.get_ref();
+        self.services
+            .tokens
+            .end_replaced_login(token, *in_use)
+            .await?;
+        Ok(Response::new(v1::EndReplacedLoginReply {}))
     }
 
     async fn exchange_id_token(

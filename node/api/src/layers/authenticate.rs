@@ -20,6 +20,9 @@ const OPEN_TO_ALL_CALLERS: [&str; 2] = ["/grpc.reflection.", "/grpc.health."];
 /// The calls by which one gets a token.
 pub(super) const SIGN_ON: &str = "/aiex.v1.SignOn/";
 
+/// The one operator's call that changes nothing. It has to work without a quorum.
+const INSPECT_NODE: &str = "/aiex.v1.Cluster/InspectNode";
+
 /// Believes the caller or answers in the caller's protocol.
 pub(crate) async fn authenticate(
     State(services): State<Arc<Services>>,
@@ -72,10 +75,21 @@ async fn admit(
             "the client may be newer than the node; upgrade the node",
         )
     })?;
+    if changes_cluster(action, path) {
+        principal = Box::pin(services.tokens.authenticate_by_quorum(bearer(headers)?)).await?;
+    }
     principal.admit_worker_to(path);
     principal.teams = services.security.policy.teams_of(&principal.user).collect();
     ceiling(&principal, action)?;
     Ok((principal, action))
+}
+
+/// Tells whether a call must not rely on this node's copy of its token. A node that lags has not heard of a revocation, but
+/// can still pass a change on to the leader.
+fn changes_cluster(action: Action, path: &str) -> bool {
+    let is_change =
+        changes_metadata(action) || matches!(action, Action::SessionErase | Action::ConsoleOpen);
+    is_change && path != INSPECT_NODE
 }
 
 /// Without a wildcard: whoever adds an action must say.

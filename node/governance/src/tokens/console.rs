@@ -96,12 +96,7 @@ impl TokenDirectory {
             token.revoked |= self.has_lost_access(parent).await?;
         } else if let Some(parent) = &token.parent {
             let parent = self.look_up(parent).await?;
-            token.revoked |= parent.revoked;
-            // only a renewal asks the identity provider whether the account still exists
-            if parent.sign_on.is_some() {
-                token.expires_unix_ms = token.expires_unix_ms.min(parent.expires_unix_ms);
-            }
-            token.roles.retain(|role| parent.roles.contains(role));
+            narrow_to_parent(&mut token, &parent);
         }
         Ok(token)
     }
@@ -115,6 +110,16 @@ impl TokenDirectory {
         self.store_recorded(action, &token.record, version).await?;
         Ok(token.text.expose_secret().to_owned())
     }
+}
+
+/// Takes from a console's token what the token that it was made from has lost.
+pub(super) fn narrow_to_parent(token: &mut TokenRecord, parent: &TokenRecord) {
+    token.revoked |= parent.revoked || parent.replaced_unix_ms().is_some();
+    // only a renewal asks the identity provider whether the account still exists
+    if parent.sign_on.is_some() {
+        token.expires_unix_ms = token.expires_unix_ms.min(parent.expires_unix_ms);
+    }
+    token.roles.retain(|role| parent.roles.contains(role));
 }
 
 /// Never wider or longer than its parent. No scopes would mean all, and no lifetime for ever.

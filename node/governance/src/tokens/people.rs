@@ -29,7 +29,7 @@ impl TokenDirectory {
             .filter(|it| it.parent.is_none());
         let roles: BTreeSet<_> = tokens
             .clone()
-            .filter(|token| token.still_valid(now).is_ok())
+            .filter(|token| token.still_valid(now).is_ok() && token.replaced_unix_ms().is_none())
             .flat_map(|token| token.roles.clone())
             .collect();
         match tokens.max_by_key(|token| token.created_unix_ms) {
@@ -120,6 +120,7 @@ impl TokenDirectory {
             rule: Some(grant.rule.clone()),
             previous: None,
             frees_name: false,
+            replaced_unix_ms: None,
         });
         let mut record = self.record_of("token.issued", &token);
         record.add(json!({"workload": grant.subject}));
