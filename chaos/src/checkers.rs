@@ -5,6 +5,7 @@ mod appends;
 mod background_tasks;
 mod blobs;
 mod budgets;
+mod clocks;
 mod convergence;
 mod coverage;
 mod event_streams;
@@ -86,6 +87,7 @@ pub(crate) fn judge(history: &History, terms: &Terms) -> Verdict {
         ("tails", event_streams::check(history)),
         ("blobs", blobs::check(history)),
         ("budgets", budgets::check(history)),
+        ("clocks", clocks::check(history)),
         ("owners", owners::check(history)),
         ("turns", turns::check(history)),
         ("workers", background_tasks::check(history)),

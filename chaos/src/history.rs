@@ -1,7 +1,10 @@
 //! What a run saw, one JSON object a line: the calls of the workloads, what the tails delivered, what was stored in
 //! the end and which faults really happened. The checkers read nothing else, so a run can be judged again later.
 
+mod clocks;
 pub(crate) mod restores;
+
+pub(crate) use clocks::{ClockJump, NextDay};
 
 use crate::faults::Class;
 use serde::{Deserialize, Serialize};
@@ -36,6 +39,8 @@ pub(crate) enum Record {
     BackgroundTask(BackgroundTask),
     Published(PublishedTask),
     Charged(Charged),
+    ClockJump(ClockJump),
+    NextDay(NextDay),
     Governance(Governance),
     Restore(restores::RestoreRound),
     Ended(Ended),
@@ -284,6 +289,8 @@ pub(crate) struct History {
     pub(crate) background_tasks: Vec<BackgroundTask>,
     pub(crate) published: Vec<PublishedTask>,
     pub(crate) charged: Vec<Charged>,
+    pub(crate) clock_jumps: Vec<ClockJump>,
+    pub(crate) next_days: Vec<NextDay>,
     pub(crate) governance: Vec<Governance>,
     pub(crate) restores: Vec<restores::RestoreRound>,
     pub(crate) ended: Vec<Ended>,
@@ -307,6 +314,8 @@ impl History {
             Record::BackgroundTask(item) => self.background_tasks.push(item),
             Record::Published(item) => self.published.push(item),
             Record::Charged(item) => self.charged.push(item),
+            Record::ClockJump(item) => self.clock_jumps.push(item),
+            Record::NextDay(item) => self.next_days.push(item),
             Record::Governance(item) => self.governance.push(item),
             Record::Restore(item) => self.restores.push(item),
             Record::Ended(item) => self.ended.push(item),

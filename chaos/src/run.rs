@@ -1,5 +1,6 @@
 //! One run from its empty folder to its verdict: start, disturb, heal, read back, judge.
 
+mod clock_jumps;
 mod fault_driver;
 mod restores;
 
@@ -13,7 +14,7 @@ use crate::tasks::{Crowd, Role};
 use crate::virtual_network::Switch;
 use crate::workloads::calls::{self, Caller};
 use crate::workloads::publication::ForgeProject;
-use crate::workloads::{Shift, Visitor, background_tasks, governance, turns};
+use crate::workloads::{Shift, Visitor, background_tasks, clocks, governance, turns};
 use anyhow::{Context, Result, bail};
 use fault_driver::Felt;
 use std::path::{Path, PathBuf};
@@ -90,15 +91,7 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
             disks: order.disks.clone(),
             folder: order.folder.clone(),
             binaries: order.binaries.clone(),
-            config: TELEMETRY.to_owned()
-                + &turns::node_config()
-                + background_tasks::NODE_CONFIG
-                + forge.as_ref().map_or("", |it| &it.node_config)
-                + match order.scenario.work {
-                    Work::Governance => governance::NODE_CONFIG,
-                    Work::Restores => restores::NODE_CONFIG,
-                    _ => "",
-                },
+            config: node_config(order.scenario.work, forge.as_ref()),
         },
     )?;
     let token = wait_for_token(&cluster)?;
@@ -121,7 +114,12 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
     let count = match order.scenario.work {
         Work::Notes => SESSIONS,
         Work::Restores => 0,
-        Work::Turns | Work::Calls | Work::Workers | Work::Governance | Work::Publication => 0,
+        Work::Turns
+        | Work::Calls
+        | Work::Clocks
+        | Work::Workers
+        | Work::Governance
+        | Work::Publication => 0,
     };
     let make = cluster_probe::create_sessions(run.lookout.client(0), count);
     run.grounds = runtime.block_on(make)?;
@@ -132,12 +130,26 @@ pub(crate) fn run(order: &Order, runtime: &Runtime) -> Result<Report> {
         Work::Publication => run.disturb_publication(&token, &forge.context("no forge")?)?,
         Work::Restores => restores::disturb(&mut run, &token)?,
         Work::Calls => run.disturb_calls(&token)?,
+        Work::Clocks => run.disturb_clocks(&token)?,
         Work::Workers => run.disturb_workers(&token)?,
     }
     run.bring_damage_to_light()?;
     runtime.block_on(run.lookout.read_back(&run.grounds, REPLICAS, &run.recorder));
     run.read_logs()?;
     Report::new(order, &run.recorder.history()?)
+}
+
+fn node_config(work: Work, forge: Option<&ForgeProject>) -> String {
+    let config = TELEMETRY.to_owned()
+        + &turns::node_config()
+        + background_tasks::NODE_CONFIG
+        + forge.map_or("", |forge| &forge.node_config);
+    match work {
+        Work::Governance => config + governance::NODE_CONFIG,
+        Work::Restores => config + restores::NODE_CONFIG,
+        Work::Clocks => clocks::with_short_retention(&config),
+        _ => config,
+    }
 }
 
 fn wait_for_token(cluster: &Cluster) -> Result<String> {

@@ -30,6 +30,8 @@ pub(crate) enum Work {
     Turns,
     /// People's own tools ask a model under limits that they reach; faults by the schedule.
     Calls,
+    /// Budgets, calls and archived sessions are checked around each jump of one node's clock.
+    Clocks,
     /// A task on workers, which are paused again and again; faults by the schedule.
     Workers,
     /// As `Turns`, with compactions, retries of model calls, new policies and key rotations.
@@ -141,6 +143,15 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
         work: Work::Notes,
     },
     Scenario {
+        name: "clocks",
+        about: "each node's clock goes ahead and back by years; budgets, usage, sessions and the audit log stay",
+        nodes: 3,
+        seconds: 240,
+        faults: &[(Class::Clock, 6)],
+        notes: 0,
+        work: Work::Clocks,
+    },
+    Scenario {
         name: "turns",
         about: "the owner of a session dies at twenty points of an agent's turn",
         nodes: 3,
@@ -229,6 +240,7 @@ impl Scenario {
                 Work::Notes => FOLLOWERS as usize,
                 Work::Turns
                 | Work::Calls
+                | Work::Clocks
                 | Work::Workers
                 | Work::Governance
                 | Work::Restores

@@ -2,6 +2,7 @@
 
 pub(crate) mod background_tasks;
 pub(crate) mod calls;
+pub(crate) mod clocks;
 pub(crate) mod event_streams;
 pub(crate) mod governance;
 pub(crate) mod lists;

@@ -77,7 +77,13 @@ pub(crate) async fn call(caller: Caller, shift: Shift) {
     }
 }
 
-async fn once(Caller { address, token }: &Caller) -> io::Result<()> {
+/// Makes one call, and tells whether the model's answer came back.
+pub(crate) async fn is_answered(caller: &Caller) -> bool {
+    let response = timeout(CALL_LIMIT, once(caller)).await;
+    matches!(response, Ok(Ok(response)) if response.starts_with(b"HTTP/1.1 200"))
+}
+
+async fn once(Caller { address, token }: &Caller) -> io::Result<Vec<u8>> {
     let mut stream = TcpStream::connect(address).await?;
     let request = format!(
         "POST /v1/chat/completions HTTP/1.1\r\nhost: node\r\nconnection: close\r\n\
@@ -85,8 +91,9 @@ async fn once(Caller { address, token }: &Caller) -> io::Result<()> {
         BODY.len()
     );
     stream.write_all(request.as_bytes()).await?;
-    stream.read_to_end(&mut Vec::new()).await?;
-    Ok(())
+    let mut response = Vec::new();
+    stream.read_to_end(&mut response).await?;
+    Ok(response)
 }
 
 /// What the provider counted, beside what the cluster says, once it has heard of all of it.
