@@ -1,4 +1,4 @@
-//! The time of day that a node goes by. No single clock decides it (ADR 0049).
+//! The time of day that a node goes by. No single clock decides it (ADR 0057).
 //!
 //! Nodes ask each other for the time, and each keeps the time that a majority agrees on as an offset from its steady clock,
 //! which nobody can set. A jump of the node's own clock therefore changes nothing, not even before the next comparison.

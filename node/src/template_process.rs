@@ -1,7 +1,7 @@
 //! Renders the cluster's own prompt templates in a child process, which is this program with `--render-template`.
 //!
 //! The template engine limits steps, but one step can ask for any amount of memory, time or stack, and a failed allocation
-//! aborts a process. So the node never even parses such a template itself (ADR 0050).
+//! aborts a process. So the node never even parses such a template itself (ADR 0058).
 
 use aiex_llm::{Error, ErrorKind, RenderJob};
 use rustix::process::{Resource, Rlimit, Signal, setrlimit};
