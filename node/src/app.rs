@@ -85,7 +85,7 @@ impl App {
         let keys = (shared.as_ref(), &master_keys);
         let (handle, coordinator) =
             start_coordinator(&config, &first_tokens, &ports, restore.clone(), keys, raft).await?;
-        let workers = crate::workers::parts(&config, ports.clients.local_addr()?)?;
+        let workers = crate::workers::parts(&config, ports.clients.local_addr()?, &handle)?;
         let workspaces = open_context(&config, &layout, &handle).await?;
         let secured = security::open(&config, &handle, keys, &workspaces).await?;
         let (journal, tokens, security) = (secured.journal, secured.tokens, secured.security);

@@ -13,6 +13,7 @@ const PRIVATE_PROGRAM: &str = "AIEX_PRIVATE_NODE_OF";
 pub(crate) fn parts(
     config: &crate::config::Config,
     mut bound: SocketAddr,
+    cluster: &aiex_coordinator::Handle,
 ) -> anyhow::Result<WorkerParts> {
     let (own, layout) = (
         std::env::var_os(PRIVATE_PROGRAM),
@@ -26,11 +27,12 @@ pub(crate) fn parts(
     if bound.ip().is_unspecified() {
         bound.set_ip(Ipv4Addr::LOCALHOST.into());
     }
+    let clock = cluster.clock().clone();
     Ok(WorkerParts {
         launcher: launcher(&config, layout.workers)
             .map_err(anyhow::Error::msg)
             .context("could not set up workers")?,
-        seeds: SeedCache::new(layout.seeds, config.seed_bytes_max),
+        seeds: SeedCache::new(layout.seeds, config.seed_bytes_max).dated_by(move || clock.now()),
         endpoint: config
             .endpoint
             .clone()

@@ -78,7 +78,9 @@ async fn plan_shard(services: &Services, survivor: Survivor) -> Result<PlannedSh
     }
 
     let blocked_since_unix_ms = match services.coordinator.check_quorum(survivor.shard) {
-        Err(ShardError::ShardDown { since, .. }) => Some(services.now_unix_ms() - since.as_millis() as i64),
+        Err(ShardError::ShardDown { since, .. }) => {
+            Some(services.now_unix_ms() - since.as_millis() as i64)
+        }
         _ => None,
     };
     Ok(PlannedShard {

@@ -3,6 +3,7 @@
 //! Beside each part, a file `KEY.sessions` names the sessions that have sent this very content. The part is deleted when the
 //! last of them is erased. A session that only uses a part, as a worker does with an earlier task's build, does not keep it.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -24,6 +25,23 @@ pub struct SeedCache {
     bytes_max: u64,
     /// Held while a part and its senders are changed together.
     changing: Arc<Mutex<()>>,
+    clock: UseClock,
+}
+
+/// Tells the time that a part's use is dated with.
+#[derive(Clone)]
+struct UseClock(Arc<dyn Fn() -> SystemTime + Send + Sync>);
+
+impl Default for UseClock {
+    fn default() -> Self {
+        Self(Arc::new(SystemTime::now))
+    }
+}
+
+impl std::fmt::Debug for UseClock {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("UseClock")
+    }
 }
 
 impl SeedCache {
@@ -32,6 +50,16 @@ impl SeedCache {
             directory,
             bytes_max,
             changing: Arc::default(),
+            clock: UseClock::default(),
+        }
+    }
+
+    /// Dates each use by `clock` instead of the machine's clock. It must be the clock of [`Self::evict`].
+    #[must_use]
+    pub fn dated_by(self, clock: impl Fn() -> SystemTime + Send + Sync + 'static) -> Self {
+        Self {
+            clock: UseClock(Arc::new(clock)),
+            ..self
         }
     }
 
@@ -39,7 +67,7 @@ impl SeedCache {
         let path = self.path_of(key);
         File::open(&path)
             .ok()?
-            .set_modified(SystemTime::now())
+            .set_modified((self.clock.0)())
             .ok()?;
         fs::read(path).ok()
     }
@@ -65,7 +93,7 @@ impl SeedCache {
         self.add_sender(&path, session)?;
         self.replace(&path, sealed)?;
 
-        self.evict_locked();
+        self.evict_locked(None);
         Ok(())
     }
 
@@ -115,16 +143,17 @@ impl SeedCache {
         Ok(())
     }
 
-    pub fn evict(&self) {
+    /// Deletes the parts that do not fit, and those that at `now` were not used for 14 days. Without a time, none is too old.
+    pub fn evict(&self, now: Option<SystemTime>) {
         let _changing = self.lock();
-        self.evict_locked();
+        self.evict_locked(now);
     }
 
-    fn evict_locked(&self) {
+    fn evict_locked(&self, now: Option<SystemTime>) {
         let mut files = Vec::new();
         for part in self.parts().unwrap_or_default() {
             match fs::metadata(&part).and_then(|found| Ok((found.modified()?, found.len()))) {
-                Ok((used, bytes)) => files.push((used.elapsed().unwrap_or_default(), bytes, part)),
+                Ok((used, bytes)) => files.push((Reverse(used), bytes, part)),
                 // Only the part's senders are left, by a crash.
                 Err(_) => drop(remove_part(&part)),
             }
@@ -132,9 +161,10 @@ impl SeedCache {
         files.sort();
 
         let mut kept = 0;
-        for (unused, bytes, part) in files {
+        for (Reverse(used), bytes, part) in files {
             kept += bytes.max(FILE_BYTES_MIN);
-            if kept > self.bytes_max || unused > UNUSED_MAX {
+            let unused = now.and_then(|now| now.duration_since(used).ok());
+            if kept > self.bytes_max || unused > Some(UNUSED_MAX) {
                 remove_part(&part).ok();
             }
         }
@@ -170,6 +200,7 @@ impl SeedCache {
     fn replace(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let mut file = tempfile::NamedTempFile::new_in(&self.directory)?;
         file.write_all(bytes)?;
+        file.as_file().set_modified((self.clock.0)())?;
         file.persist(path)?;
         Ok(())
     }
@@ -254,6 +285,24 @@ mod tests {
 
         erase(&cache, "ben");
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+    }
+
+    #[test]
+    fn a_part_ages_only_by_the_given_clock() {
+        let day = |number: u64| SystemTime::UNIX_EPOCH + Duration::from_secs(number * 86_400);
+        let (_folder, cache) = cache(u64::MAX);
+        // By the machine's own clock, this part would be decades old.
+        let cache = cache.dated_by(move || day(100));
+        put(&cache, "build", b"content", "ana");
+
+        for (now, is_kept) in [
+            (None, true),
+            (Some(day(113)), true),
+            (Some(day(115)), false),
+        ] {
+            cache.evict(now);
+            assert_eq!(cache.path_of(key("build")).exists(), is_kept, "{now:?}");
+        }
     }
 
     #[test]

@@ -56,7 +56,8 @@ async fn evict_regularly(services: &Services) {
     let erasures = ErasureWatch::new(services.coordinator.clone());
     loop {
         let cache = services.workers.seeds.clone();
-        computing(move || cache.evict()).await.ok();
+        let now = services.coordinator.clock().retention_time();
+        computing(move || cache.evict(now)).await.ok();
 
         let forget_missing = async {
             let gone = erasures.missing_among(senders(services).await?).await;
