@@ -132,29 +132,37 @@ impl Run<'_> {
         for node in 0..self.cluster.size() {
             self.set_clock(node, 1)?;
         }
+
         let deadline = Instant::now() + NEXT_DAY_WITHIN;
         let mut refused = Vec::from_iter(&traces.limited);
-        loop {
+        while !refused.is_empty() && Instant::now() < deadline {
             sleep(LOOK_AGAIN_AFTER).await;
             let answered = join_all(refused.iter().map(|developer| developer.call([0]))).await;
             let outcomes = refused.into_iter().zip(answered);
             refused = outcomes
                 .filter_map(|(developer, answered)| (answered == 0).then_some(developer))
                 .collect();
-            let erased = clocks::erased(self.lookout.client(0), &traces.archived_sessions).await?;
-            let sessions_kept = traces.archived_sessions.len() - erased.len();
-
-            if (refused.is_empty() && sessions_kept == 0) || Instant::now() > deadline {
-                return Ok(NextDay {
-                    still_refused: refused
-                        .iter()
-                        .map(|developer| developer.name.clone())
-                        .collect(),
-                    sessions_kept,
-                    audit_failure: None,
-                });
-            }
         }
+
+        // A wait of its own: on a busy machine, one look at all sessions can take longer than the budgets may.
+        let deadline = Instant::now() + NEXT_DAY_WITHIN;
+        let mut kept = traces.archived_sessions.clone();
+        let mut is_last_look = false;
+        while !kept.is_empty() && !is_last_look {
+            sleep(LOOK_AGAIN_AFTER).await;
+            is_last_look = Instant::now() > deadline;
+            let erased = clocks::erased(self.lookout.client(0), &kept).await?;
+            kept.retain(|session| !erased.contains(session));
+        }
+
+        Ok(NextDay {
+            still_refused: refused
+                .iter()
+                .map(|developer| developer.name.clone())
+                .collect(),
+            sessions_kept: kept.len(),
+            audit_failure: None,
+        })
     }
 
     fn set_clock(&self, node: usize, ahead_days: i64) -> Result<()> {
