@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use aiex_coordinator::{CLOCK_TOLERANCE_MS, LimitKind, LimitUsage};
+use futures_util::{StreamExt as _, stream};
 
 use crate::{
     Budgets, Error, Name, UsageRow, Window,
@@ -17,6 +18,8 @@ use crate::{
 
 /// How often a node looks whether a day is over.
 const LOOK_EVERY: Duration = Duration::from_secs(15);
+/// Budgets whose entries are on their way to the ledger at the same time.
+const MOVED_AT_ONCE: usize = 32;
 /// A period that begins this soon is not taken back: just before midnight, another right clock may have begun it.
 const EARLY_MS_MAX: i64 = 5 * CLOCK_TOLERANCE_MS;
 
@@ -78,21 +81,38 @@ impl Budgets {
         };
         let book = self.book().await;
 
-        let quota = self.inner.cluster.quota();
-        for budget in due {
-            let (key, spent) = (budget.name.key(), budget.spent(history.as_deref(), &book));
-            if let PeriodChange::TakeBack { latest } = budget.change {
-                tracing::warn!(
-                    budget = %budget.name,
-                    period = day_text(budget.usage.period.try_into().unwrap_or(u32::MAX)),
-                    spent,
-                    "a wrong clock has moved a budget into a future period; moving it back to the present one"
-                );
-                quota.forget_period_after(&key, latest).await?;
-            }
-            quota.begin_period(&key, budget.present, spent).await?;
+        // The ledger takes only one report of earlier spending at a time. Most budgets need none, and move side by side.
+        let with_spent = due.into_iter().map(|budget| {
+            let spent = budget.spent(history.as_deref(), &book);
+            (budget, spent)
+        });
+        let (unused, used): (Vec<_>, Vec<_>) = with_spent.partition(|(_, spent)| *spent == 0);
+        let moves: Vec<_> = unused
+            .iter()
+            .map(|(budget, _)| self.move_budget(budget, 0))
+            .collect();
+        let outcomes: Vec<_> = stream::iter(moves)
+            .buffer_unordered(MOVED_AT_ONCE)
+            .collect()
+            .await;
+        for (budget, spent) in &used {
+            self.move_budget(budget, *spent).await?;
         }
-        Ok(())
+        outcomes.into_iter().collect()
+    }
+
+    async fn move_budget(&self, budget: &DueBudget, spent: u64) -> Result<(), Error> {
+        let (quota, key) = (self.inner.cluster.quota(), budget.name.key());
+        if let PeriodChange::TakeBack { latest } = budget.change {
+            tracing::warn!(
+                budget = %budget.name,
+                period = day_text(budget.usage.period.try_into().unwrap_or(u32::MAX)),
+                spent,
+                "a wrong clock has moved a budget into a future period; moving it back to the present one"
+            );
+            quota.forget_period_after(&key, latest).await?;
+        }
+        Ok(quota.begin_period(&key, budget.present, spent).await?)
     }
 
     /// Begins the first period of a budget that has none yet. A wrong time does no harm here, because nothing is spent.
