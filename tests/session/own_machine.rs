@@ -319,10 +319,8 @@ fn undo_names_an_own_command_and_its_failure_is_no_request_to_the_model() -> Res
         &["aiex restore checkpoint 1"],
     )?;
     world.ask(&["--continue", "and now?"])?.expect(0)?;
-    check_has(
-        &json!(world.requests()).to_string(),
-        &["Undo the last change. [Withdrawn"],
-    )
+    ensure!(!json!(world.requests()).to_string().contains("Undo the"));
+    Ok(())
 }
 
 #[test]

@@ -144,6 +144,8 @@ pub struct OpenToolCall {
     /// Its executor makes plans.
     pub awaits_plan: bool,
     pub plan: Option<RecordedPlan>,
+    /// False for a call that no prompt shows: the call of an undo, and the check before a commit or a push.
+    pub is_in_conversation: bool,
 }
 
 /// The present plan of a call.
@@ -182,6 +184,8 @@ pub struct AbandonedCall {
     pub tool_use_id: String,
     /// Index in [`State::messages`] of the message that carries its stand-in result, until that is compacted.
     pub message: Option<usize>,
+    /// True for the call of an undo, whose late outcome leaves a note in place of a result.
+    pub is_of_undo: bool,
 }
 
 impl State {

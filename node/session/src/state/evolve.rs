@@ -4,7 +4,7 @@ use super::{
     AbandonedCall, Approval, FinishedToolCall, OpenModelCall, OpenToolCall, REMEMBERED_MIN, State,
     Status, Turn, TurnRequest, dangling_tool_uses,
 };
-use aiex_contract::{ContentBlock, Event, Message, Recorded, Role, Seq};
+use aiex_contract::{ContentBlock, Event, Message, Recorded, Role, Seq, Task};
 use std::collections::BTreeMap;
 
 /// What a model reads in place of a result that never came.
@@ -171,6 +171,10 @@ impl State {
             usage: aiex_contract::Usage::default(),
             last_stop: None,
         });
+        // An undo is the user's own action and no request to the model, so the conversation does not get it.
+        if self.is_undoing() {
+            return;
+        }
         // The instruction stays the first block: that is what tells a prompt from results.
         let texts = std::iter::once(task.instruction()).chain(self.notes.read_out());
         let images = task.images().iter().filter_map(|image| {
@@ -264,7 +268,11 @@ impl State {
         let tool_use_id = tool_use_id.as_ref().unwrap_or(call_id);
         let dangling = dangling_tool_uses(self.turn_messages());
         let asked_by_model = dangling.iter().any(|(id, _, _)| id == tool_use_id);
-        if !asked_by_model {
+        // An own call cannot stand between the calls of a reply and their results. That is where the check before a
+        // commit runs, and the commit's result tells the model if it failed.
+        let is_check_within_reply = name == "verify" && !asked_by_model && !dangling.is_empty();
+        let is_left_out = self.is_undoing() || is_check_within_reply;
+        if !asked_by_model && !is_left_out {
             // The agent's own call: shown to the model as if it had asked, so that the result has its place.
             self.push_own_tool_use(tool_use_id, name, arguments);
         }
@@ -280,6 +288,7 @@ impl State {
                 terms: None,
                 awaits_plan: *awaits_plan,
                 plan: None,
+                is_in_conversation: !is_left_out,
             });
         }
     }
@@ -325,7 +334,14 @@ impl State {
             .as_ref()
             .and_then(aiex_contract::Verdict::failed_step)
             .map(|it| it.name.clone());
-        if let Some(late) = self.abandoned_calls.remove(call_id) {
+        let late = self.abandoned_calls.remove(call_id);
+        if late
+            .as_ref()
+            .map_or(self.is_undoing(), |late| late.is_of_undo)
+        {
+            self.notes.add_undo(changes);
+        }
+        if let Some(late) = late {
             self.replace_result(&late, &text, is_error, failed_step);
             return;
         }
@@ -335,24 +351,7 @@ impl State {
             return;
         };
         let call = open.remove(at);
-        let shown = match call.name.as_str() {
-            "read_file" => aiex_contract::image_of(&text).map(|it| ("", it)),
-            name if name.starts_with(aiex_contract::EXTERNAL_TOOL_PREFIX) => {
-                aiex_contract::text_and_image(&text)
-            }
-            _ => None,
-        };
-        let image = shown.map(|(_, (media_type, data))| ContentBlock::Image {
-            media_type: media_type.to_owned(),
-            data: data.to_owned(),
-        });
-        let text = if let Some((before, _)) = shown {
-            format!("{before}\nThe image follows.")
-                .trim_start()
-                .to_owned()
-        } else {
-            text
-        };
+        let (text, image) = text_and_image(&call.name, text);
         turn.finished_tool_calls.push(FinishedToolCall {
             call_id: call.call_id,
             name: call.name,
@@ -362,6 +361,9 @@ impl State {
             changed_paths: changes.iter().map(|change| change.path.clone()).collect(),
             verdict: verdict.clone(),
         });
+        if !call.is_in_conversation {
+            return;
+        }
         self.push_result(call.tool_use_id, text, is_error, failed_step);
         if let Some(results) = self.messages.last_mut() {
             results.content.extend(image);
@@ -438,33 +440,51 @@ impl State {
             None => Vec::new(),
         };
         for call in open {
-            self.push_result(call.tool_use_id.clone(), NO_RESULT.to_owned(), true, None);
+            let mut message = None;
+            if call.is_in_conversation {
+                self.push_result(call.tool_use_id.clone(), NO_RESULT.to_owned(), true, None);
+                message = self.messages.len().checked_sub(1);
+            }
             let abandoned = AbandonedCall {
                 turn: self.turns,
                 tool_use_id: call.tool_use_id,
-                message: self.messages.len().checked_sub(1),
+                message,
+                is_of_undo: self.is_undoing(),
             };
             self.abandoned_calls.insert(call.call_id, abandoned);
         }
         forget_oldest(&mut self.abandoned_calls, |call| call.turn.into());
-        // unanswered, it would read as a part of the next request
-        let is_undo = self
-            .turn
-            .as_ref()
-            .is_some_and(|it| matches!(it.task, aiex_contract::Task::Undo { .. }));
-        let request = self
-            .messages
-            .last_mut()
-            .filter(|it| is_undo && it.role == Role::User);
-        if let Some(ContentBlock::Text { text, .. }) = request.and_then(|it| it.content.last_mut())
-            && text.contains("Undo ")
-        {
-            text.push_str(" [Withdrawn: nothing was undone, and nothing is to be.]");
-        }
         self.answer_dangling();
         self.turn = None;
         self.forget_compacted();
     }
+
+    /// Returns true while a turn runs that restores the files of an earlier turn.
+    fn is_undoing(&self) -> bool {
+        let task = self.turn.as_ref().map(|turn| &turn.task);
+        matches!(task, Some(Task::Undo { .. }))
+    }
+}
+
+/// Separates a tool's output into the text of its result and the image that it may hold.
+fn text_and_image(tool: &str, output: String) -> (String, Option<ContentBlock>) {
+    let shown = match tool {
+        "read_file" => aiex_contract::image_of(&output).map(|image| ("", image)),
+        name if name.starts_with(aiex_contract::EXTERNAL_TOOL_PREFIX) => {
+            aiex_contract::text_and_image(&output)
+        }
+        _ => None,
+    };
+    let Some((before, (media_type, data))) = shown else {
+        return (output, None);
+    };
+
+    let image = ContentBlock::Image {
+        media_type: media_type.to_owned(),
+        data: data.to_owned(),
+    };
+    let text = format!("{before}\nThe image follows.");
+    (text.trim_start().to_owned(), Some(image))
 }
 
 /// Forgets in batches, so that an event costs a constant time on average.

@@ -231,3 +231,21 @@ fn the_past_is_found_by_number_and_by_time() {
         })
     );
 }
+
+#[test]
+fn an_undo_leaves_a_note_with_names_and_nothing_in_the_conversation() {
+    let changed = [("config/partners.exs", Some("MARMALADE"), Some("formatted"))];
+    let given = turn(Given::events([created()]), "p1", ask("?"), &changed);
+    let before = State::replay(&given.events).messages;
+
+    let restored = [("config/partners.exs", Some("formatted"), Some("MARMALADE"))];
+    let given = turn(given, "u1", Task::Undo { turn: 0 }, &restored);
+    // This one restores nothing, as when the user declines it.
+    let given = turn(given, "u2", Task::Undo { turn: 0 }, &[]);
+    assert_eq!(State::replay(&given.events).messages, before);
+
+    let given = given.and(&ana(), start("p2", ask("and now?")));
+    let prompt = format!("{:?}", State::replay(&given.events).turn_messages());
+    assert_eq!(prompt.matches("The user undid").count(), 1, "{prompt}");
+    assert!(prompt.contains("config/partners.exs") && !prompt.contains("MARMALADE"));
+}
