@@ -18,6 +18,29 @@ const SOURCES: [&str; 4] = [".ex", ".exs", ".heex", ".eex"];
 
 /// The call that a turn needs before it ends. None while nothing has run since the last change failed.
 pub(crate) fn wanted(turn: &Turn, session: SessionId) -> Option<ToolCallIntent> {
+    let call_id = executor_call_id(TOOL, session, turn, 0);
+    due_check(turn, call_id)
+}
+
+/// Returns the same check for a moment within a reply, right before the call that commits or pushes. If nothing
+/// changes afterwards, the turn ends without another check.
+pub(crate) fn wanted_before(turn: &Turn, publishing_call_id: &str) -> Option<ToolCallIntent> {
+    let call_id = id_of_check_before(publishing_call_id);
+    let mut finished = turn.finished_tool_calls.iter();
+    if finished.any(|call| call.call_id == call_id) {
+        return None;
+    }
+
+    due_check(turn, call_id)
+}
+
+/// Returns the id of the check that runs before a call. Every node derives the same id.
+pub(crate) fn id_of_check_before(publishing_call_id: &str) -> String {
+    let digest = blake3::hash(publishing_call_id.as_bytes()).to_hex();
+    format!("{TOOL}_{}", &digest.as_str()[..24])
+}
+
+fn due_check(turn: &Turn, call_id: String) -> Option<ToolCallIntent> {
     let must_pass = must_pass(turn);
     let open = paths_due(turn)?;
     let mut arguments = json!({ "paths": open, "confirm": true });
@@ -25,7 +48,7 @@ pub(crate) fn wanted(turn: &Turn, session: SessionId) -> Option<ToolCallIntent> 
         arguments["must_pass"] = must_pass.into();
     }
     (speaker(turn) != OFFLINE).then(|| ToolCallIntent {
-        call_id: executor_call_id(TOOL, session, turn, 0),
+        call_id,
         tool_use_id: None,
         name: TOOL.to_owned(),
         arguments: arguments.to_string(),

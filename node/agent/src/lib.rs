@@ -29,6 +29,7 @@ mod prompt_context;
 mod prompt_facts;
 mod prompt_notes;
 mod proposed_tests;
+mod publishing;
 mod session_actor;
 mod session_copies;
 mod session_forks;

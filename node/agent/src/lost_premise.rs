@@ -2,33 +2,54 @@
 //!
 //! Reads go on: the model needs their answers either way.
 
+use crate::confirmation::id_of_check_before;
+use crate::publishing::{commits_its_own_changes, publishes};
 use aiex_contract::NOT_APPLIED;
 use aiex_session::{ContentBlock, FinishedToolCall, Role, State, ToolCallIntent, Turn, Verdict};
-use aiex_tool_calls::{Effect, RunSubtask, RunTests, Tool, effect_of, git_words, needs_approval};
+use aiex_tool_calls::{Effect, RunSubtask, RunTests, Tool, effect_of, needs_approval};
 
 const STEERED: &str =
     "Not run: the user has written since this reply began. Read their message first.";
 const EDIT_FAILED: &str = "Not run: an edit before it in this reply did not apply. Repair that first, then call this again.";
 const RED: &str = "Not run: a check before it in this reply failed. Read that result; if you still want this, call it again.";
+const LAST_CHECK_FAILED: &str = "Not run: your changes are checked before a commit or a push, and that check failed. Repair them first. If the user asked for this in spite of the failure, call it again.";
+const UNCHECKED_COMMIT: &str = "Not run: this script may change files and then commit them, so they could not be checked in between. Make the change in one call and commit in the next; both can be in one reply.";
 
 /// What the model is told in place of this call's result; `None` when it runs.
-pub(crate) fn refusal(state: &State, turn: &Turn, call: &ToolCallIntent) -> Option<&'static str> {
+pub(crate) fn refusal(state: &State, turn: &Turn, call: &ToolCallIntent) -> Option<String> {
     let tool = Tool::parse(&call.name, &call.arguments).ok()?;
     let only_reads = matches!(&tool, Tool::RunCommand(command) if command.only_reads());
     if call.name != RunSubtask::NAME && (only_reads || !needs_approval(&call.name)) {
         return None;
     }
     if !state.unread_steering.is_empty() {
-        return Some(STEERED);
+        return Some(STEERED.to_owned());
     }
     let earlier = earlier_in_reply(state, turn, &call.call_id);
     if earlier.iter().any(|call| is_failed_edit(call)) {
-        return Some(EDIT_FAILED);
+        return Some(EDIT_FAILED.to_owned());
     }
-    let is_red = earlier.iter().rev().find_map(|call| check_has_failed(call));
-    (is_red == Some(true) && publishes(&tool)).then_some(RED)
+    if !publishes(&tool) {
+        return None;
+    }
+    if matches!(&tool, Tool::RunCommand(command) if commits_its_own_changes(command)) {
+        return Some(UNCHECKED_COMMIT.to_owned());
+    }
+
+    let check = earlier
+        .iter()
+        .rfind(|call| check_has_failed(call).is_some())
+        .filter(|check| check_has_failed(check) == Some(true))?;
+    // The conversation does not have the check that ran for this very call, so the model reads its result here.
+    let is_own_check = check.call_id == id_of_check_before(&call.call_id);
+    Some(if is_own_check {
+        format!("{LAST_CHECK_FAILED}\n{}", check.output.shown())
+    } else {
+        RED.to_owned()
+    })
 }
 
+/// Returns the finished calls of the last reply before this call, with the checks that ran for them and for this call.
 fn earlier_in_reply<'t>(state: &State, turn: &'t Turn, call_id: &str) -> Vec<&'t FinishedToolCall> {
     let reply = state
         .turn_messages()
@@ -45,10 +66,12 @@ fn earlier_in_reply<'t>(state: &State, turn: &'t Turn, call_id: &str) -> Vec<&'t
             }
         });
     ids.take_while(|id| *id != call_id)
+        .flat_map(|id| [id_of_check_before(id), id.clone()])
+        .chain([id_of_check_before(call_id)])
         .filter_map(|id| {
             turn.finished_tool_calls
                 .iter()
-                .rfind(|call| call.call_id == *id)
+                .rfind(|call| call.call_id == id)
         })
         .collect()
 }
@@ -65,18 +88,4 @@ fn check_has_failed(call: &FinishedToolCall) -> Option<bool> {
     verdict
         .map(Verdict::has_failed)
         .or((call.name == RunTests::NAME && call.status == "failed").then_some(true))
-}
-
-fn publishes(tool: &Tool) -> bool {
-    let Tool::RunCommand(command) = tool else {
-        return matches!(tool, Tool::Commit(commit) if commit.message.is_some());
-    };
-    command.parts().iter().any(|words| match words[0].as_str() {
-        "git" => git_words::subcommand(&words[1..])
-            .is_some_and(|(name, _)| ["commit", "push"].contains(&name)),
-        "gh" | "glab" | "tea" => words
-            .iter()
-            .any(|word| ["create", "merge"].contains(&word.as_str())),
-        _ => false,
-    })
 }

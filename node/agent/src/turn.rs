@@ -9,6 +9,7 @@ use crate::invalid_or_repeated_calls::{self, RequestedCall};
 use crate::lost_premise;
 use crate::offline_fallback::speaker;
 use crate::proposed_tests;
+use crate::publishing::publishes;
 use crate::small_model::SmallModel;
 use crate::turn_limits;
 use crate::undo::UndoPlan;
@@ -17,7 +18,7 @@ use aiex_session::{
     ContentBlock, ErrorCode, FinishedToolCall, OpenToolCall, Role, SessionId, State, Task,
     ToolCallIntent, Turn, TurnEnd, TurnNumber,
 };
-use aiex_tool_calls::{CallGroup, RunSubtask, leading_group, needs_approval};
+use aiex_tool_calls::{CallGroup, RunSubtask, Tool, leading_group, needs_approval};
 
 /// What to do next.
 #[derive(Debug, Clone, PartialEq)]
@@ -164,7 +165,15 @@ fn step_of_calls(state: &State, turn: &Turn, asked: &[RequestedCall<'_>], tools:
         .first()
         .and_then(|call| lost_premise::refusal(state, turn, call))
     {
-        return Step::AnswerTools(vec![(sorted.to_run.remove(0), reason.to_owned())]);
+        return Step::AnswerTools(vec![(sorted.to_run.remove(0), reason)]);
+    }
+    if let Some(check) = sorted
+        .to_run
+        .first()
+        .filter(|call| Tool::parse(&call.name, &call.arguments).is_ok_and(|tool| publishes(&tool)))
+        .and_then(|call| confirmation::wanted_before(turn, &call.call_id))
+    {
+        return Step::IntendTools(vec![check]);
     }
     match leading_group(sorted.to_run.iter().map(|it| (&*it.name, &*it.arguments))) {
         CallGroup::SideBySide(calls) => Step::IntendTools(sorted.to_run.drain(..calls).collect()),

@@ -38,6 +38,14 @@ pub fn starts_others(words: &[String]) -> bool {
     })
 }
 
+/// Returns the files into which a shell's script redirects output, as the script spells them.
+pub fn redirection_targets(words: &[String]) -> Vec<String> {
+    let script = words
+        .split_first()
+        .and_then(|(program, arguments)| ShellScript::read(&script_of(program, arguments)?));
+    script.map_or_else(Vec::new, |script| script.written_files)
+}
+
 /// True for a command such as `tail -20`, which reads no file but its standard input, and writes none.
 pub fn is_filter(words: &[String]) -> bool {
     let Some((program, arguments)) = words.split_first() else {

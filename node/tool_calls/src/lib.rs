@@ -18,7 +18,7 @@ mod test_report;
 mod tool;
 
 pub use byte_ranges::ByteRanges;
-pub use command_parts::{is_filter, plain_commands, starts_others};
+pub use command_parts::{is_filter, plain_commands, redirection_targets, starts_others};
 pub use definition::{Access, Effect, TERMS, Terms, ToolSpec};
 pub use error::{Error, Result};
 pub use file_request::{FileRequest, NewText, PLAN_FILES_MAX, content_hash};

@@ -24,6 +24,8 @@ pub(crate) struct ShellScript {
     pub(crate) commands: Vec<Vec<String>>,
     /// It has only literal words, `|`, `&&`, `||`, `;`, and redirections that write no file.
     pub(crate) is_plain: bool,
+    /// The targets of its `>` and `>>`, without `/dev/null`.
+    pub(crate) written_files: Vec<String>,
 }
 
 impl ShellScript {
@@ -36,6 +38,7 @@ impl ShellScript {
             script: Self {
                 commands: Vec::new(),
                 is_plain: true,
+                written_files: Vec::new(),
             },
         };
         reader.list(None)?;
@@ -76,7 +79,8 @@ struct OpenCommand {
 enum WordRole {
     #[default]
     Argument,
-    RedirectionTarget,
+    ReadFile,
+    WrittenFile,
     HereDocumentEnd,
 }
 
@@ -205,7 +209,10 @@ impl<'t> ScriptReader<'t> {
             WordRole::HereDocumentEnd
         } else {
             self.rest = self.rest.strip_prefix(['>', '&', '|']).unwrap_or(self.rest);
-            WordRole::RedirectionTarget
+            match letter {
+                '>' => WordRole::WrittenFile,
+                _ => WordRole::ReadFile,
+            }
         };
     }
 
@@ -234,7 +241,8 @@ impl<'t> ScriptReader<'t> {
         };
         match take(&mut command.role) {
             WordRole::Argument => command.words.push(word),
-            WordRole::RedirectionTarget => {}
+            WordRole::ReadFile => {}
+            WordRole::WrittenFile => self.script.written_files.push(word),
             WordRole::HereDocumentEnd => self.here_documents.push((word, is_quoted)),
         }
     }

@@ -1,5 +1,6 @@
 //! Given these events, the next step is …
 
+mod check_before_commit;
 mod lost_premise;
 mod mending;
 
