@@ -1,6 +1,7 @@
 //! The main job through real binaries: every verb on a real project, and every bad input.
 
 mod ask;
+mod auto_mode;
 mod background_commands;
 mod bad_input;
 mod bad_node;
@@ -10,6 +11,7 @@ mod chat;
 mod code_tools;
 mod commit;
 mod database;
+mod denied_files;
 mod editors;
 mod elixir_package;
 mod executor;

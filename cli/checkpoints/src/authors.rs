@@ -47,7 +47,7 @@ pub struct Authors {
     others: BTreeSet<String>,
     /// The step wrote there, and the checkpoint leaves it out.
     pub(crate) unkept: BTreeSet<String>,
-    /// Ignored files that a command overwrote or deleted, and that the checkpoint has.
+    /// Ignored files that a command overwrote, deleted or created, and that the checkpoint has.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) ignored: BTreeSet<String>,
     /// Those that it does not have.
@@ -67,6 +67,8 @@ impl Authors {
     pub(crate) fn with(mut self, overwritten: &Overwritten) -> Self {
         [self.ignored, self.lost] = [&overwritten.kept, &overwritten.lost]
             .map(|paths| paths.iter().map(|it| key(it)).collect());
+        self.ignored
+            .extend(overwritten.created.iter().map(|path| key(path)));
         self.unkept = &self.unkept - &self.lost;
         self
     }

@@ -369,7 +369,7 @@ impl<'a> Checkpoints<'a> {
         records::write(&self.record(checkpoint.number), &checkpoint).map(|()| checkpoint)
     }
 
-    fn remove(&self, number: u64) -> Result<(), Error> {
+    pub(crate) fn remove(&self, number: u64) -> Result<(), Error> {
         let path = self.record(number);
         fs::remove_file(&path).at(&path)
     }

@@ -144,7 +144,7 @@ impl Checkpoints<'_> {
 }
 
 /// ExUnit empties a `tmp_dir` before each test that has one.
-fn is_test_output(path: &Path) -> bool {
+pub(crate) fn is_test_output(path: &Path) -> bool {
     path.ancestors().any(|folder| {
         let is_in_tmp = folder.parent().is_some_and(|above| above.ends_with("tmp"));
         is_in_tmp && folder != path && folder.to_string_lossy().ends_with("Test")

@@ -4,6 +4,7 @@ use crate::authors::Evidence;
 use crate::draft::Draft;
 use crate::error::Error;
 use crate::history::{Checkpoint, Checkpoints, Config};
+use crate::ignored_copies::is_test_output;
 use crate::object_store::ObjectId;
 use crate::scan::{DEPTH_MAX, FILE_BYTES_MAX, NEVER_KEPT};
 use crate::session_work::SessionWork;
@@ -24,10 +25,12 @@ const WATCHED_MAX: usize = 100_000;
 #[derive(Debug)]
 pub struct BegunCommand {
     pub checkpoint: Checkpoint,
-    watched: Vec<(PathBuf, Metadata)>,
+    pub(crate) watched: Vec<(PathBuf, Metadata)>,
     kept: BTreeSet<PathBuf>,
     /// The ignored ones.
-    directories: Vec<PathBuf>,
+    pub(crate) directories: Vec<PathBuf>,
+    /// Nobody was asked about the command, so undo must also remove the ignored files that it creates.
+    is_unasked: bool,
 }
 
 /// What a command overwrote or deleted of the files that are ignored, over 16 MiB or too deep.
@@ -35,16 +38,33 @@ pub struct BegunCommand {
 pub struct Overwritten {
     pub kept: Vec<PathBuf>,
     pub lost: Vec<PathBuf>,
+    /// The ignored files and empty directories that an unasked command created.
+    pub created: Vec<PathBuf>,
 }
 
 impl Checkpoints<'_> {
     /// As [`Self::begin`], for a step that may write anywhere. Ignored files near the top and small ones are kept first.
     pub fn begin_command(&mut self, label: &str, call_id: &str) -> Result<BegunCommand, Error> {
+        self.begin_with_ignored(label, call_id, false)
+    }
+
+    pub(crate) fn begin_with_ignored(
+        &mut self,
+        label: &str,
+        call_id: &str,
+        is_unasked: bool,
+    ) -> Result<BegunCommand, Error> {
         let (mut watched, directories) = list(self.config);
         let mut kept = fitting(&mut watched);
-        let checkpoint = match self.begin(label, call_id, &kept) {
+        let mut named = kept.clone();
+        if is_unasked {
+            // An empty ignored directory would be left out, and then the command could not write there.
+            named.extend(directories.iter().cloned());
+        }
+
+        let checkpoint = match self.begin(label, call_id, &named) {
             // they must not cost the project its checkpoint
-            Err(Error::TooLarge { .. }) if !kept.is_empty() => {
+            Err(Error::TooLarge { .. }) if !named.is_empty() => {
                 kept.retain(|it| it.iter().count() == 1);
                 self.begin(label, call_id, &kept)?
             }
@@ -55,6 +75,7 @@ impl Checkpoints<'_> {
             watched,
             kept,
             directories,
+            is_unasked,
         })
     }
 
@@ -65,12 +86,20 @@ impl Checkpoints<'_> {
         evidence: Evidence<'_>,
     ) -> Result<Overwritten, Error> {
         let before = begun.checkpoint.before;
-        let after = self.present_with(Some(before), &evidence.paths().collect())?;
+        let created = match evidence.writers {
+            Some(writers) if begun.is_unasked => begun.created_by(writers, self.config),
+            _ => Vec::new(),
+        };
+        let named = evidence.paths().chain(created.iter().cloned()).collect();
+        let after = self.present_with(Some(before), &named)?;
         let mut sides = [
             Draft::of(&self.objects, before)?,
             Draft::of(&self.objects, after)?,
         ];
-        let mut overwritten = Overwritten::default();
+        let mut overwritten = Overwritten {
+            created,
+            ..Overwritten::default()
+        };
         for (path, then) in &begun.watched {
             if !evidence.writers.is_none_or(|it| it.may_have_written(path)) {
                 continue;
@@ -93,7 +122,17 @@ impl Checkpoints<'_> {
         }
         overwritten.kept.sort();
         overwritten.lost.sort();
-        let needed = BTreeSet::from_iter(overwritten.kept.iter().flat_map(|it| it.ancestors()));
+        let removed_directories = begun.directories.iter().filter(|directory| {
+            begun.is_unasked
+                && !is_test_output(directory)
+                && !self.config.root.join(directory).is_dir()
+        });
+        let changed = overwritten.kept.iter().chain(&overwritten.created);
+        let needed = BTreeSet::from_iter(
+            changed
+                .chain(removed_directories)
+                .flat_map(|path| path.ancestors()),
+        );
         for path in begun
             .directories
             .iter()

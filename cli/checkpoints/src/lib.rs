@@ -27,6 +27,7 @@ mod take_back;
 #[cfg(test)]
 mod tests;
 mod tree;
+mod unasked_command;
 
 pub use authors::{Author, Authors, Evidence};
 pub use base_tree::{BaseTree, Blob, Overlay};

@@ -11,6 +11,8 @@ use std::ops::RangeInclusive;
 pub struct SessionWork {
     pub(crate) turns: BTreeMap<TurnNumber, TurnWork>,
     worker_stays: Vec<WorkerStay>,
+    /// The ids of the calls whose changes to Git's branches, stashes and index are undone together with the files.
+    pub(crate) calls_with_undone_git: Vec<String>,
 }
 
 /// The time from sending a session to a worker until it is sent again after a take.
@@ -55,6 +57,20 @@ impl SessionWork {
     /// True when the turn was undone by a later turn.
     pub fn is_undone(&self, turn: TurnNumber) -> bool {
         self.turns.get(&turn).is_some_and(|turn| turn.is_undone)
+    }
+
+    /// Returns the ids of the calls of each turn that is no undo and was not undone, the newest turn first.
+    pub fn open_turns(&self) -> impl Iterator<Item = (TurnNumber, Vec<String>)> {
+        let open = self.turns.iter().rev().filter(|(_, turn)| turn.is_open());
+        open.map(|(number, turn)| {
+            let ids = turn.calls.iter().map(|call| call.id.clone());
+            (*number, ids.collect())
+        })
+    }
+
+    /// Says that what these calls did in Git will be undone, so plans also revert the files that Git changed in them.
+    pub fn undo_git_of(&mut self, call_ids: Vec<String>) {
+        self.calls_with_undone_git = call_ids;
     }
 
     /// The texts that a turn changed, in their order.

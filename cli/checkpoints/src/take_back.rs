@@ -8,6 +8,7 @@ mod new_names;
 mod plan;
 mod steps;
 mod turn_choice;
+mod unasked_steps;
 mod work_base;
 mod worker_merges;
 
@@ -156,7 +157,12 @@ impl Checkpoints<'_> {
         scope: TakeBackScope,
         between: impl Fn(&Checkpoint) -> bool,
     ) -> Result<Plan, Error> {
-        let all = self.list()?;
+        let mut all = self.list()?;
+        for checkpoint in &mut all {
+            if work.calls_with_undone_git.contains(&checkpoint.call_id) {
+                self.count_moves_as_work(checkpoint)?;
+            }
+        }
         let calls = Vec::from_iter(work.turns.range(turns.clone()).flat_map(|it| &it.1.calls));
         let merges = WorkerMerges::of(work, turns, &all);
         let mut unmerged = calls.clone();

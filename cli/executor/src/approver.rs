@@ -96,6 +96,11 @@ impl Approver {
         self.mode.get()
     }
 
+    /// Returns true if auto mode answers the questions that it can. `--yes` answers all of them first.
+    pub(crate) fn answers_by_auto_mode(&self) -> bool {
+        !self.yes && self.mode() == Mode::Auto
+    }
+
     /// The decision, unless a person has to make it.
     ///
     /// # Errors
@@ -123,12 +128,7 @@ impl Approver {
                 )
             }
             None if self.yes => (true, BY_FLAG.to_owned()),
-            None if self.all.load(Ordering::Relaxed) && may_be_agreed_in_advance(question) => {
-                (true, IN_ADVANCE.to_owned())
-            }
-            None if self.mode() == Mode::AcceptEdits && is_plain_edit(question) => {
-                (true, BY_MODE.to_owned())
-            }
+            // This comes before a yes to the rest of the turn, which would run the call with fewer protections.
             None if self.mode() == Mode::Auto && question.is_confined && !question.is_repeated => {
                 return self
                     .store(Decision {
@@ -136,6 +136,12 @@ impl Approver {
                         ..Decision::of(question, true, BY_AUTO.to_owned())
                     })
                     .map(Some);
+            }
+            None if self.all.load(Ordering::Relaxed) && may_be_agreed_in_advance(question) => {
+                (true, IN_ADVANCE.to_owned())
+            }
+            None if self.mode() == Mode::AcceptEdits && is_plain_edit(question) => {
+                (true, BY_MODE.to_owned())
             }
             None if self.has_person => return Ok(None),
             None => (
@@ -214,10 +220,8 @@ impl Approver {
     /// See [`CallQuestion::open_needs`].
     pub(crate) fn open_needs(&self, plan: &PlannedEffect, is_confined: bool) -> Vec<Need> {
         // no checkpoint takes a commit back
-        let commits_unasked = is_confined
-            && !self.yes
-            && self.mode() == Mode::Auto
-            && matches!(plan, PlannedEffect::Commit(_));
+        let commits_unasked =
+            is_confined && self.answers_by_auto_mode() && matches!(plan, PlannedEffect::Commit(_));
         let granted = std::cell::LazyCell::new(|| ProjectGrants::read(&self.state).granted);
         plan.needs()
             .iter()
@@ -287,7 +291,7 @@ fn may_be_agreed_in_advance(question: &CallQuestion) -> bool {
                 }
         )
     );
-    !question.is_repeated && !outlasts
+    !question.is_repeated && !question.is_irreversible && !outlasts
 }
 
 fn is_plain_edit(question: &CallQuestion) -> bool {
@@ -327,6 +331,7 @@ mod tests {
                 open_needs: Vec::new(),
                 cautions: Vec::new(),
                 is_confined: false,
+                is_irreversible: false,
             };
             let decision = Approver::new(state.clone(), yes, false).at_once(&question);
             assert_eq!(

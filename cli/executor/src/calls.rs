@@ -24,7 +24,8 @@ use std::sync::Arc;
 /// What the driver is to do.
 #[derive(Debug)]
 pub(crate) enum CallAction {
-    Prepare(ToolCall, Restrictions),
+    /// The last field is true if auto mode may answer the call.
+    Prepare(ToolCall, Restrictions, bool),
     Run(ToolCall, Restrictions, Option<Arc<PreparedCall>>),
     Offer(PlanOffer),
     Ask(Box<CallQuestion>),

@@ -143,6 +143,8 @@ pub struct CallQuestion {
     pub cautions: Vec<String>,
     /// Auto mode may answer it.
     pub is_confined: bool,
+    /// Its plan names something that undo cannot restore, so a yes to the rest of the turn does not cover it.
+    pub is_irreversible: bool,
 }
 
 impl CallQuestion {

@@ -77,7 +77,7 @@ pub struct Capabilities {
 pub enum HostEvent {
     Finished(Box<Finished>),
     Prepared(String, Preparation),
-    /// The call was not carried out: a file is no longer as it was prepared for.
+    /// The call was not carried out: a file is no longer as it was prepared for, or the call needs a yes after all.
     Outdated(String),
     /// The call that runs waits for the answer.
     Offer(GrantOffer),
@@ -218,8 +218,9 @@ impl ToolHost {
         &mut self,
         call: ToolCall,
         restrictions: Restrictions,
+        is_auto_mode: bool,
     ) -> Result<(), Error> {
-        self.ask(HostRequest::Prepare(call, restrictions))?;
+        self.ask(HostRequest::Prepare(call, restrictions, is_auto_mode))?;
         self.running += 1;
         Ok(())
     }

@@ -172,6 +172,7 @@ fn approve(
         digest: String::new(),
         changes: Vec::new(),
         is_repeated: false,
+        is_irreversible: false,
         open_needs: Vec::new(),
         cautions: Vec::new(),
         is_confined: false,

@@ -65,7 +65,7 @@ impl TakeBack {
         let preview = self.view.text(Telling::Ahead, invocation.output.side_theme);
         if options.dry_run
             || options.yes
-            || self.plan.changes.is_empty()
+            || self.plan.changes.is_empty() && !self.view.changes_git()
             || confirm(invocation, "restore", &preview)?
         {
             return Ok(());

@@ -1,7 +1,11 @@
 //! `aiex undo`
 //!
 //! What goes back is planned here, where the files and their checkpoints are. Texts are then written by a turn, so that
-//! the policy and the session see them; modes, links, binary files and directories by the store of checkpoints.
+//! the policy and the session see them; modes, links, binary files and directories by the store of checkpoints. That turn
+//! is no part of the conversation: the model only gets a note with the names of the files.
+
+mod git_state;
+mod session_calls;
 
 use super::checkpoints::with_store;
 use super::restore_checkpoint::TakeBack;
@@ -18,13 +22,14 @@ use crate::turn::{self, Order, check_project};
 use aiex_checkpoints::{
     Checkpoints, PathChange, Planned, Reason, SessionWork, TakeBackScope, TreeEntry,
 };
-use aiex_contract::{Content, Event, FileChange, Task, ToolCall, TurnEnd};
-use aiex_executor::{TurnReport, tool_host};
+use aiex_contract::{Event, Task, TurnEnd};
+use aiex_executor::TurnReport;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::content_hash;
 use aiex_tool_calls::edit::{Change, apply};
-use aiex_tools::WorkspacePath;
+use aiex_tools::{GitUndo, WorkspacePath};
 use serde_json::{Value, json};
+pub(super) use session_calls::session_work;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -36,11 +41,14 @@ struct Undoing<'a> {
     invocation: &'a Invocation,
     args: &'a Undo,
     session_id: String,
+    /// What the turn's unasked calls did in Git, if that is undone too.
+    git: Option<GitUndo>,
 }
 
 pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
-    let undoing = Undoing {
+    let mut undoing = Undoing {
         session_id: invocation.session_id(None)?,
+        git: None,
         invocation,
         args,
     };
@@ -65,7 +73,7 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
     } = invocation
         .call(async |client| recent(&client, &undoing.session_id, hold_the_turn).await)?;
     check_project(&summary, &workplace)?;
-    let work = session_work(invocation, &events)?;
+    let mut work = session_work(invocation, &events)?;
     if is_home || summary.state == "archived" {
         return turn::run(invocation, undoing.order(args.turn));
     }
@@ -73,6 +81,7 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
         0 => with_store(invocation, |store| Ok(store.turn_to_undo(&work, scope)?))?,
         named => Some(named),
     };
+    let (turn, git) = git_state::choose(invocation, &work, turn, args.turn == 0)?;
     if args.turn == 0
         && let Some(take) = of_take::last_take(invocation, &undoing.session_id, &events, turn)?
     {
@@ -80,6 +89,20 @@ pub(super) fn run(invocation: &Invocation, args: &Undo) -> Result<Exit, Error> {
     }
     if args.turn == 0 {
         warn_of_later_changes(invocation, &work, turn)?;
+    }
+
+    match git {
+        Some(GitUndo {
+            obstacle: Some(obstacle),
+            ..
+        }) => invocation.output.warn(&format!(
+            "what this turn did in Git stays, because {obstacle}"
+        )),
+        Some(git) => {
+            work.undo_git_of(git.call_ids.clone());
+            undoing.git = Some(git);
+        }
+        None => {}
     }
     undo_turn(&undoing, &events, &work, turn, scope, is_running(&summary))
 }
@@ -165,63 +188,6 @@ fn undo_turn(
     }
 }
 
-/// Also with the edits whose program ended before it told the session of them: the ledger here knows those.
-pub(super) fn session_work(
-    invocation: &Invocation,
-    events: &[(u64, Event)],
-) -> Result<SessionWork, Error> {
-    let mut open = BTreeMap::new();
-    for (_, event) in events {
-        match event.clone() {
-            Event::ToolCallIntended {
-                turn,
-                call_id,
-                name,
-                arguments,
-                ..
-            } if tool_host::changes_files(&name) => {
-                open.insert(
-                    call_id.clone(),
-                    (
-                        turn,
-                        ToolCall {
-                            call_id,
-                            name,
-                            arguments,
-                        },
-                    ),
-                );
-            }
-            Event::ToolCallFinished { call_id, .. } => drop(open.remove(&call_id)),
-            _ => {}
-        }
-    }
-    let mut recalled = Vec::new();
-    if !open.is_empty() {
-        let executor = tool_host::open(
-            invocation.tools_place(&invocation.workplace()?, &invocation.settings(None)?),
-        )?;
-        for (turn, call) in open.into_values() {
-            recalled.extend(
-                executor
-                    .recall(&call)
-                    .map(|outcome| Event::ToolCallFinished {
-                        turn,
-                        call_id: call.call_id,
-                        status: outcome.status.as_str().to_owned(),
-                        output: Content::Inline(outcome.output),
-                        accesses: outcome.accesses,
-                        changes: outcome.changes.into_iter().map(inline).collect(),
-                        verdict: None,
-                    }),
-            );
-        }
-    }
-    Ok(SessionWork::of(
-        events.iter().map(|(_, event)| event).chain(&recalled),
-    ))
-}
-
 impl Undoing<'_> {
     fn as_planned(
         &self,
@@ -231,6 +197,9 @@ impl Undoing<'_> {
         turn_runs: bool,
     ) -> Result<Exit, Error> {
         planned.view.offer = format!("aiex undo --turn {turn} --also-unknown");
+        if let Some(git) = &self.git {
+            planned.view.also_undo_git(git.changes());
+        }
         let (output, TakeBack { plan, view }) = (&self.invocation.output, &planned);
         if output.json {
             output.line(&view.document(json!({"type": "undo_plan", "turn": turn})))?;
@@ -250,6 +219,9 @@ impl Undoing<'_> {
         }
         for remark in view.remarks(Theme::default()).lines() {
             output.warn(remark);
+        }
+        if self.git.is_some() {
+            return self.without_turn(turn, planned, turn_runs);
         }
         if plan.changes.is_empty() {
             return self.failed(
@@ -341,6 +313,21 @@ impl Undoing<'_> {
         })?;
         // the call has merged what was saved into those
         restored.left.retain(|it| !texts.contains_key(&it.path));
+        // The turn has reported only the texts.
+        let is_restored = |path: &&PathBuf| restored.left.iter().all(|left| left.path != **path);
+        let others = plan.changes.iter().filter(|planned| !is_covered(planned));
+        let others = Vec::from_iter(
+            others
+                .map(|planned| &planned.change.path)
+                .filter(is_restored),
+        );
+        if !others.is_empty() && self.invocation.output.text {
+            let names = aiex_checkpoints::named(&others);
+            self.invocation
+                .output
+                .note(&format!("also restored: {names}"));
+        }
+
         let mut view = PlanView::default();
         view.leave(&restored.left);
         for remark in view.remarks(Theme::default()).lines() {
@@ -374,9 +361,12 @@ impl Undoing<'_> {
         let mut report = TurnReport::default();
         let mut telling = Telling::AheadWithPatches;
         if !options.dry_run {
-            let note = format!("I took back the changes of turn {turn}.");
+            let note = self.note_for_model(&planned);
             invocation.call(async |client| leave_note(&client, &self.session_id, note).await)?;
             planned.carry_out(invocation, &format!("undo turn {turn}"))?;
+            if let Some(git) = &self.git {
+                git_state::carry_out(git, turn)?;
+            }
             let changed = planned
                 .plan
                 .changes
@@ -390,6 +380,26 @@ impl Undoing<'_> {
             .output
             .either(&result, |theme| planned.view.changes_text(telling, theme))?;
         Ok(Exit::Done)
+    }
+
+    /// Names what an undo without a turn restores, and quotes no file.
+    fn note_for_model(&self, planned: &TakeBack) -> String {
+        let changes = planned.plan.changes.iter().map(|planned| &planned.change);
+        let files = Vec::from_iter(
+            changes
+                .filter(|change| !change.is_of_directory())
+                .map(|change| &change.path),
+        );
+
+        let mut note = "I undid the changes of an earlier request.".to_owned();
+        if self.git.is_some() {
+            note += " Git's commits, branches, stashes and index are as before that request.";
+        }
+        if !files.is_empty() {
+            note += " Read these restored files again before you rely on them: ";
+            note += &aiex_checkpoints::named(&files);
+        }
+        note
     }
 
     /// Ends as a turn that failed does.
@@ -485,12 +495,4 @@ fn result_line(exit: Exit, end: &TurnEnd, report: &TurnReport) -> Value {
     line["exit_code"] = exit.code().into();
     line["end"] = json!(end);
     line
-}
-
-fn inline(change: aiex_tools::FileChange) -> FileChange {
-    FileChange {
-        path: change.path,
-        before: change.before.map(Content::Inline),
-        after: change.after.map(Content::Inline),
-    }
 }

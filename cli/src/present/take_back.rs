@@ -18,6 +18,9 @@ pub(crate) struct PlanView {
     changes: Vec<OwnedDiff>,
     left: Vec<LeftPath>,
     head_moved: Option<HeadMoved>,
+    /// What changes in Git's branches, stashes and index, in one sentence for each change.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    git: Vec<String>,
     /// How to take back also what has no known author.
     #[serde(skip)]
     pub(crate) offer: String,
@@ -72,6 +75,16 @@ impl PlanView {
         }
     }
 
+    /// Adds the changes to Git's state. `HEAD` then goes back with the files, so its move needs no warning.
+    pub(crate) fn also_undo_git(&mut self, changes: Vec<String>) {
+        self.git = changes;
+        self.head_moved = None;
+    }
+
+    pub(crate) const fn changes_git(&self) -> bool {
+        !self.git.is_empty()
+    }
+
     pub(crate) const fn leaves_any(&self) -> bool {
         !self.left.is_empty()
     }
@@ -110,6 +123,14 @@ impl PlanView {
                 .peekable();
             lines.extend(group.peek().map(|_| heading));
             lines.extend(group.map(|it| line(&it.diff, telling, theme)));
+        }
+        if self.changes_git() {
+            lines.push(theme.strong("In Git:"));
+            lines.extend(
+                self.git
+                    .iter()
+                    .map(|change| format!("  {}", printable(change))),
+            );
         }
         if lines.is_empty() {
             return "no file is changed".to_owned();

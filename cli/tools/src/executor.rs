@@ -33,6 +33,7 @@ mod seen_versions;
 mod session_base;
 mod session_record;
 mod sight;
+mod unasked_run;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -63,8 +64,8 @@ use crate::{
 use aiex_verification::output_sanitizing::bounded;
 pub(crate) use background_writes::BackgroundWrites;
 pub use commands::{
-    CheckupLine, GuestWork, Hook, HookAnswer, HookEvent, HookReport, ProjectGit, Requested,
-    ServerLaunch, shell_line,
+    CheckupLine, GitUndo, GuestWork, Hook, HookAnswer, HookEvent, HookReport, ProjectGit,
+    Requested, ServerLaunch, shell_line,
 };
 use commands::{Copy, TrialVm, TurnMemory, check};
 pub(crate) use commands::{EvaluationVm, ProjectVm};
@@ -283,10 +284,12 @@ impl Executor {
                 });
             }
             CallRecord::Nothing => self.carry_out(call, &key)?,
-            CallRecord::Intended(Intent::Command { repeatable: true }) => {
-                self.carry_out(call, &key)?
-            }
-            CallRecord::Intended(Intent::Command { repeatable: false }) => OutcomeBuilder::error(
+            CallRecord::Intended(Intent::Command {
+                repeatable: true, ..
+            }) => self.carry_out(call, &key)?,
+            CallRecord::Intended(Intent::Command {
+                repeatable: false, ..
+            }) => OutcomeBuilder::error(
                 &Error::Interrupted {
                     call_id: call.call_id.clone(),
                 },

@@ -42,11 +42,18 @@ pub(crate) struct GitQuarantine {
     /// Has `HEAD` and the index; relative to the former, and empty unless this is a worktree.
     own: PathBuf,
     before: Hashes,
+    /// The id of the call, if nobody was asked about it. Its changes are then examined before they may stay.
+    #[serde(default)]
+    pub(crate) unasked_call: Option<String>,
 }
 
 impl GitQuarantine {
     /// `directories` are as `git_directories` gives them.
-    pub(crate) fn open(place: &Path, directories: &[PathBuf]) -> io::Result<Self> {
+    pub(crate) fn open(
+        place: &Path,
+        directories: &[PathBuf],
+        unasked_call: Option<String>,
+    ) -> io::Result<Self> {
         let found = Vec::from_iter(directories.iter().filter(|directory| directory.is_dir()));
         let (common, own) = found
             .first()
@@ -60,6 +67,7 @@ impl GitQuarantine {
                 .map_err(io::Error::other)?
                 .to_owned(),
             before: Hashes::new(),
+            unasked_call,
         };
         if place.exists() {
             fs::remove_dir_all(place)?;
@@ -157,6 +165,16 @@ impl GitQuarantine {
                 .map(|(name, path)| (name.to_owned(), path.display().to_string())),
         );
         Ok(())
+    }
+
+    /// Returns the files that the command has changed, created or deleted, by their paths below the common directory.
+    pub(crate) fn changed_files(&self) -> io::Result<Vec<PathBuf>> {
+        let after = self.hashes()?;
+        let all = std::collections::BTreeSet::from_iter(self.before.keys().chain(after.keys()));
+        let changed = all
+            .into_iter()
+            .filter(|path| self.before.get(*path) != after.get(*path));
+        Ok(changed.cloned().collect())
     }
 
     /// Writes what the command changed into the real directory, and says what it did not. `is_live` is false after a crash.
@@ -370,6 +388,6 @@ fn read_regular(file: &Path) -> io::Result<Vec<u8>> {
     }
 }
 
-fn hash(bytes: &[u8]) -> String {
+pub(crate) fn hash(bytes: &[u8]) -> String {
     blake3::hash(bytes).to_string()
 }

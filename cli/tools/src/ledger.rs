@@ -45,7 +45,21 @@ pub(crate) enum Intent {
         put_back: Option<String>,
     },
     /// Running it again is harmless when `repeatable`.
-    Command { repeatable: bool },
+    Command {
+        repeatable: bool,
+        /// The command has run and was reverted whole, so the call counts as not started.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_reverted: bool,
+    },
+}
+
+impl Intent {
+    pub(crate) const fn command(repeatable: bool) -> Self {
+        Self::Command {
+            repeatable,
+            is_reverted: false,
+        }
+    }
 }
 
 /// One file of an intended write: hashes before and after, `None` where it does not exist.
@@ -133,7 +147,12 @@ impl Ledger {
             }
             Ok(match &entry.slot {
                 CallStage::Forgotten => CallRecord::Forgotten,
-                CallStage::Intended(spot) => CallRecord::Intended(self.load(index, *spot)?),
+                CallStage::Intended(spot) => match self.load(index, *spot)? {
+                    Intent::Command {
+                        is_reverted: true, ..
+                    } => CallRecord::Nothing,
+                    intent => CallRecord::Intended(intent),
+                },
                 CallStage::Applied(spot) => CallRecord::Applied(self.load(index, *spot)?),
                 CallStage::Answered(spot) => {
                     CallRecord::Answered(Box::new(self.load(index, *spot)?))
@@ -160,6 +179,15 @@ impl Ledger {
 
     pub(crate) fn intend(&self, key: &CallKey, intent: &Intent) -> Result<()> {
         self.append(key, RecordKind::Intent, &to_json(intent)?)
+    }
+
+    /// Records that all effects of a command were reverted, so that the call may be planned and run again.
+    pub(crate) fn revert(&self, key: &CallKey) -> Result<()> {
+        let intent = Intent::Command {
+            repeatable: false,
+            is_reverted: true,
+        };
+        self.intend(key, &intent)
     }
 
     pub(crate) fn applied(&self, key: &CallKey, intent: &Intent) -> Result<()> {

@@ -26,6 +26,8 @@ mod git_events;
 mod git_quarantine;
 mod git_query;
 mod git_setup;
+mod git_steps;
+mod git_tips;
 pub mod images;
 mod ledger;
 mod lock;
@@ -62,7 +64,7 @@ pub use confined_directory::{Root, TEXT_BYTES_MAX, TextFile};
 pub use egress::Tunnel;
 pub use error::{Error, Result};
 pub use executor::{
-    Capabilities, CheckupLine, Config, Executor, GuestWork, Hook, HookAnswer, HookEvent,
+    Capabilities, CheckupLine, Config, Executor, GitUndo, GuestWork, Hook, HookAnswer, HookEvent,
     HookReport, PreparedCall, ProjectGit, Requested, ServerLaunch, may_hold_secrets,
     planned_changes, shell_line,
 };

@@ -34,6 +34,7 @@ mod resident;
 mod seatbelt;
 #[cfg(target_os = "linux")]
 mod seccomp;
+mod service_gate;
 mod services;
 mod tier;
 mod watchdog;
@@ -68,6 +69,7 @@ use process::PreparedCommand;
 pub use process::ServerProcess;
 pub use reexec::reexec_main_if_child;
 pub(crate) use resident::ResidentProcess;
+pub(crate) use service_gate::{ServiceGate, TEST_TASK_VARIABLE};
 use services::Services;
 pub(crate) use services::{accept_next, is_listening};
 pub use tier::Tier;
@@ -363,12 +365,11 @@ impl Sandbox {
     }
 
     fn prepare(&self, job: &Job) -> Result<(PreparedCommand, Companions)> {
-        let is_fenced = matches!(self.tier, Tier::Bubblewrap | Tier::Landlock);
-        let forwards = is_fenced && !job.services.is_empty();
+        let forwards = self.tier.forwards_services() && !job.services.is_empty();
         let ports = Vec::from_iter(std::collections::BTreeSet::from_iter(
             job.services.iter().copied(),
         ));
-        let services = forwards.then(|| Services::start(&ports));
+        let services = forwards.then(|| Services::start(&ports, job.service_gate.clone()));
         let (services, way_out) = services.transpose()?.unzip();
         let broker = job
             .broker

@@ -46,7 +46,11 @@ impl Calls {
             CallStep::Prepare => {
                 queued.stage = CallStage::Preparing;
                 let restrictions = queued.restrictions.clone().unwrap_or_default();
-                self.actions.push(CallAction::Prepare(call, restrictions));
+                self.actions.push(CallAction::Prepare(
+                    call,
+                    restrictions,
+                    self.approver.answers_by_auto_mode(),
+                ));
             }
             CallStep::Refuse(reason) => {
                 let plan = queued.prepared().map(|it| it.effect.clone());
@@ -153,6 +157,7 @@ impl Calls {
             open_needs: Vec::new(),
             cautions: Vec::new(),
             is_confined: false,
+            is_irreversible: false,
         });
         let only_reads = queued
             .prepared()
@@ -214,6 +219,9 @@ impl Calls {
         question.plan = Some(prepared.effect.clone());
         question.changes = prepared.changes();
         question.cautions.clone_from(&prepared.cautions);
+        question.is_irreversible = !prepared.reasons_to_ask.is_empty();
+        // A command that auto mode tried and reverted is planned again too, but the user has not answered it before.
+        question.is_repeated &= !question.is_irreversible;
         question.is_confined =
             prepared.is_confined && !self.guarded.contains(&question.call.call_id);
         question.open_needs = self

@@ -14,7 +14,9 @@ impl<F: Frontend> Driver<F> {
             match action {
                 CallAction::Prepare(..) | CallAction::Offer(_) | CallAction::Ask(_)
                     if self.is_leaving => {}
-                CallAction::Prepare(call, restrictions) => self.host.prepare(call, restrictions)?,
+                CallAction::Prepare(call, restrictions, is_auto_mode) => {
+                    self.host.prepare(call, restrictions, is_auto_mode)?;
+                }
                 CallAction::Run(call, restrictions, prepared) => {
                     self.host.run_under(call, restrictions, prepared)?;
                 }

@@ -11,7 +11,8 @@ use tokio::sync::oneshot;
 /// What the thread is asked for.
 #[derive(Debug)]
 pub(crate) enum HostRequest {
-    Prepare(ToolCall, Restrictions),
+    /// The last field is true if auto mode may answer the call.
+    Prepare(ToolCall, Restrictions, bool),
     Run(ToolCall, Restrictions, Option<Arc<PreparedCall>>),
     /// What became of a call of an earlier run.
     Recall(ToolCall, oneshot::Sender<Option<ToolOutcome>>),
@@ -65,12 +66,18 @@ impl Workbench {
             HostRequest::Verify(requested, answer) => {
                 drop(answer.send(executor.verify_changes(&requested)));
             }
-            HostRequest::Prepare(call, _) if executor.has_started(&call) => {
+            HostRequest::Prepare(call, ..) if executor.has_started(&call) => {
                 return Some(HostEvent::Prepared(call.call_id, Preparation::Started));
             }
-            HostRequest::Prepare(call, restrictions) => {
-                let prepared = executor.prepare(&call, &restrictions).map(Arc::new);
-                let preparation = prepared.map_or_else(Preparation::Refused, Preparation::Ready);
+            HostRequest::Prepare(call, restrictions, is_auto_mode) => {
+                let prepared = if is_auto_mode {
+                    executor.prepare_for_auto_mode(&call, &restrictions)
+                } else {
+                    executor.prepare(&call, &restrictions)
+                };
+                let preparation = prepared
+                    .map(Arc::new)
+                    .map_or_else(Preparation::Refused, Preparation::Ready);
                 return Some(HostEvent::Prepared(call.call_id, preparation));
             }
             HostRequest::Run(call, restrictions, prepared) => {
@@ -102,7 +109,7 @@ impl Workbench {
         let call_id = call.call_id;
         let (accesses, warnings) = &mut self.untold;
         warnings.extend(warning);
-        if is_outdated {
+        if is_outdated || prepared.is_some_and(|prepared| prepared.was_reverted()) {
             accesses.append(&mut outcome.accesses);
             return HostEvent::Outdated(call_id);
         }

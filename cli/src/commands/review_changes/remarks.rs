@@ -45,10 +45,17 @@ fn request(
     args: &ReviewChanges,
     reviewed: &Reviewed,
     report: &ChangesReport,
-    evidence: &str,
+    is_closed: Option<&dyn Fn(&str) -> bool>,
 ) -> String {
     let changes = if args.is_of_session() {
-        let mut diff = String::from_iter(report.files.iter().map(|it| it.diff.as_str()));
+        let mut diff = String::new();
+        for file in &report.files {
+            if is_closed.is_some_and(|is_closed| is_closed(&file.path)) {
+                diff += &format!("[{} has changed, and you may not read it]\n", file.path);
+            } else {
+                diff += &file.diff;
+            }
+        }
         if diff.len() > DIFF_BYTES_MAX {
             diff.truncate(diff.floor_char_boundary(DIFF_BYTES_MAX));
             diff.push_str("\n[cut; say so in your answer]");
@@ -64,6 +71,7 @@ fn request(
             committed.unwrap_or_default()
         )
     };
+    let evidence = super::markdown::evidence(report, is_closed);
     format!(
         "Review of the changes {}\n\n{changes}\n\nWhat Aiex has run and found:\n{evidence}\n{REQUEST}",
         reviewed.scope
@@ -92,7 +100,7 @@ fn answer(
     if named.unwrap_or(default) == "offline" {
         return Ok(Err("none is configured".to_owned()));
     }
-    let text = request(args, reviewed, report, &evidence(invocation, report)?);
+    let text = request_without_closed_files(invocation, args, reviewed, report)?;
     invocation
         .output
         .progress("a model is reviewing the changes");
@@ -148,8 +156,13 @@ fn answer(
     Ok(text.map(str::to_owned).ok_or_else(|| why.to_owned()))
 }
 
-/// Without the files that the policy or a deny list keeps from the model.
-fn evidence(invocation: &Invocation, report: &ChangesReport) -> Result<String, Error> {
+/// Returns the request without the files that the policy or a deny list keeps from the model.
+fn request_without_closed_files(
+    invocation: &Invocation,
+    args: &ReviewChanges,
+    reviewed: &Reviewed,
+    report: &ChangesReport,
+) -> Result<String, Error> {
     let workplace = invocation.workplace()?;
     let closed = invocation
         .call(async |client| {
@@ -159,8 +172,5 @@ fn evidence(invocation: &Invocation, report: &ChangesReport) -> Result<String, E
     let denied = &workplace.setup.deny_list.unreadable;
     let is_closed = |path: &str| closed.covers(path) || denied.iter().any(|it| it.covers(path));
     let hides = closed != Default::default() || !denied.is_empty();
-    Ok(super::markdown::evidence(
-        report,
-        hides.then_some(&is_closed),
-    ))
+    Ok(request(args, reviewed, report, hides.then_some(&is_closed)))
 }

@@ -3,8 +3,8 @@
 use std::{collections::BTreeSet, path::PathBuf};
 
 use aiex_checkpoints::{
-    Checkpoint, Checkpoints, Config, Error, Evidence, GitReport, Overwritten, TakeBackScope,
-    WorkStep, named,
+    BegunCommand, Checkpoint, Checkpoints, Config, Error, Evidence, GitReport, Overwritten,
+    TakeBackScope, WorkStep, named,
 };
 use aiex_contract::{
     BY_COMMAND_ALONE, DURING_COMMAND, FileAccess, IGNORED_KEPT, NO_COPY_KEPT, Need, PlannedEffect,
@@ -12,7 +12,9 @@ use aiex_contract::{
 use aiex_tool_calls::{Commit, Effect, Evaluate, FetchPage, RunTests, Tool, effect_of, headline};
 
 use super::{Executor, PreparedCall, session_record::SessionRecord};
-use crate::{ToolCall, ToolOutcome, Verdict, VerdictOutcome, clock::today_ms};
+use crate::{
+    FileChange, ToolCall, ToolOutcome, Verdict, VerdictOutcome, clock::today_ms, ledger::CallKey,
+};
 
 /// Access records of one command for kept files, and for lost ones.
 const RECORDED_MAX: usize = 100;
@@ -220,9 +222,7 @@ impl CheckpointedCall<'_> {
         } else {
             Ok(None)
         };
-        let begun = self
-            .open()
-            .and_then(|mut store| store.begin_command(&self.label(), &self.call.call_id));
+        let begun = self.begin_command();
         begun
             .iter()
             .for_each(|begun| self.note(&begun.checkpoint, Some(TakeBackScope::AlsoUnknown)));
@@ -244,7 +244,9 @@ impl CheckpointedCall<'_> {
             };
             let overwritten = store.finish_command(&begun, evidence)?;
             record(&mut outcome, &overwritten, self.store);
-            let Ok(kept) = store.read(begun.checkpoint.number) else {
+            let kept = store.read(begun.checkpoint.number).ok();
+            let is_reverted = self.revert_if_objected(&mut store, kept.as_ref(), &mut outcome)?;
+            let Some(kept) = kept.filter(|_| !is_reverted) else {
                 self.note(&begun.checkpoint, None);
                 return Ok(false);
             };
@@ -255,10 +257,55 @@ impl CheckpointedCall<'_> {
         (outcome, kept)
     }
 
+    fn begin_command(&self) -> Result<BegunCommand, Error> {
+        let mut store = self.open()?;
+        let Some(mut run) = self.prepared.and_then(PreparedCall::unasked_run) else {
+            return store.begin_command(&self.label(), &self.call.call_id);
+        };
+
+        let begun = store.begin_unasked_command(&self.label(), &self.call.call_id)?;
+        run.unheld_paths = Vec::from_iter(store.unheld_paths(&begun)?);
+        Ok(begun)
+    }
+
+    /// Reverts an unasked command that turned out to need a yes, so that it can run again from its start once the user
+    /// has answered. Returns false if there is no such command, or if its changes cannot be told from those of others.
+    fn revert_if_objected(
+        &self,
+        store: &mut Checkpoints<'_>,
+        checkpoint: Option<&Checkpoint>,
+        outcome: &mut ToolOutcome,
+    ) -> Result<bool, Error> {
+        let run = self.prepared.and_then(PreparedCall::unasked_run);
+        let Some(mut run) = run.filter(|run| !run.objections.is_empty()) else {
+            return Ok(false);
+        };
+        if let Some(checkpoint) = checkpoint
+            && !store.revert_command(checkpoint)?
+        {
+            return Ok(false);
+        }
+
+        for change in std::mem::take(&mut outcome.changes) {
+            self.tools.note_command_change(&FileChange {
+                path: change.path,
+                before: change.after,
+                after: change.before,
+            });
+        }
+
+        let key = CallKey::new(&self.call.call_id, &self.call.name, &self.call.arguments);
+        match self.tools.ledger.revert(&key) {
+            Ok(()) => run.is_reverted = true,
+            Err(error) => outcome.output += &format!("\n[its changes were reverted; {error}]\n"),
+        }
+        Ok(true)
+    }
+
     /// What nobody was asked about runs only with a checkpoint.
     fn refusal_without(&self, failure: Option<&Error>) -> Option<ToolOutcome> {
         let error =
-            failure.filter(|_| self.prepared.is_some_and(|prepared| prepared.is_unasked))?;
+            failure.filter(|_| self.prepared.is_some_and(|prepared| prepared.is_unasked()))?;
         let said = format!(
             "not run in auto mode, as no checkpoint could be made: {error}; the user can choose another mode"
         );

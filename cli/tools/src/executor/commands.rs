@@ -15,6 +15,8 @@ mod fake_environment_run;
 mod fetch_page;
 mod fetched_dependencies;
 mod git_changes;
+mod git_inspector;
+mod git_undo;
 mod git_watch;
 mod git_write;
 mod guest_work;
@@ -33,6 +35,7 @@ mod needs;
 mod online;
 mod outside;
 mod outside_notes;
+mod own_files;
 mod planted_files;
 mod project_copy;
 mod read_git;
@@ -45,6 +48,8 @@ mod test_databases;
 mod tests_run;
 mod trial_vm;
 mod unasked_commands;
+mod unasked_commit;
+mod unasked_git;
 mod verification;
 mod warm_up;
 mod worktrees;
@@ -74,6 +79,7 @@ pub use checkup::CheckupLine;
 use command_history::CommandHistory;
 pub(crate) use evaluation::EvaluationVm;
 use exchange::Exchange;
+pub use git_undo::GitUndo;
 pub use guest_work::GuestWork;
 pub use hook_answers::{HookAnswer, HookReport};
 pub use hook_inputs::shell_line;
@@ -84,6 +90,8 @@ pub use read_git::ProjectGit;
 use sandbox_job_builder::Start;
 pub use server::ServerLaunch;
 pub(super) use trial_vm::TrialVm;
+use unasked_commands::Refusals;
+pub(super) use unasked_commands::{DATABASE_AT_STAKE, is_meant_for_database};
 pub use verification::Requested;
 pub(super) use verification::{MixFormatter, TurnMemory};
 
@@ -133,10 +141,11 @@ impl Executor {
             return Err(Error::Outdated);
         }
         self.memory().forget_runs();
+        self.memory().objections.remove(&wanted.words());
         self.session_record()
             .inspect(|record| record.note_command());
         let repeatable = is_repeatable(wanted);
-        self.ledger.intend(key, &Intent::Command { repeatable })?;
+        self.ledger.intend(key, &Intent::command(repeatable))?;
         if wanted.background {
             let started = self.start_in_background(wanted, &mut trail);
             return Ok(match started {
@@ -178,6 +187,12 @@ impl Executor {
     fn effects_since(&self, before: Sources, writers: Option<Writers>) -> Effects {
         let mut effects = before.compare(self.workspace.project());
 
+        let policy = &self.config.policy;
+        effects.withhold(|path| {
+            let lists = [&policy.deny_list, &policy.ask_list];
+            let mut rules = lists.iter().flat_map(|list| &list.unreadable);
+            rules.any(|rule| rule.covers(path))
+        });
         effects.attribute(writers.as_ref());
         self.note_ignore_rules(&effects.changes);
 
@@ -317,7 +332,8 @@ impl Executor {
         let mut job = self.project_job(&start)?;
         job.is_command = true;
         job.services.extend(self.background.ports());
-        let withheld = self.withhold_services(wanted, &mut job);
+        let is_test_task = is_task && environment == "test";
+        let limits = self.limit_if_unasked(wanted, is_test_task, watch, &mut job)?;
         self.lend_scratch(&mut job);
         self.lend_needs(&mut job);
         job.write_watch = watch.map(WriteWatch::socket);
@@ -339,19 +355,30 @@ impl Executor {
         } else {
             self.run_online(&wanted.argv, job, trail)
         };
-        let mut finished = history.finish(finished)?;
-        unasked_commands::remark_on_services(&withheld, &mut finished);
+        let mut refusals = Refusals::default();
+        if let (Some((services, files)), Ok(finished)) = (limits, &finished) {
+            services.finish(finished, &mut refusals);
+            files.finish(finished, &mut refusals);
+        }
+        let mut finished = history.finish(finished, &mut refusals.objections)?;
+        self.note_refusals(wanted, refusals, &mut finished);
         self.remark_on_programs(&parts, &mut finished);
-        let blocked = ((is_task || starts_mix) && !finished.succeeded())
-            .then(|| obstacles::explain(&exchange.needs(), &finished.combined(), self));
-        if let Some(blocked) = blocked.flatten().filter(|it| it.is_certain) {
+        if (is_task || starts_mix) && !finished.succeeded() {
+            self.remark_on_obstacle(&exchange, &mut finished);
+        }
+        Ok(finished)
+    }
+
+    /// Says what a failed Mix task lacked in the sandbox, and offers the user to grant it.
+    fn remark_on_obstacle(&self, exchange: &Exchange, finished: &mut Finished) {
+        let blocked = obstacles::explain(&exchange.needs(), &finished.combined(), self);
+        if let Some(blocked) = blocked.filter(|blocked| blocked.is_certain) {
             let remedy = match self.is_granted_on_offer(&blocked.offers) {
                 true => "the user has now granted that; run it again",
                 false => &blocked.obstacle.remedy,
             };
             finished.remark(&format!("{}; {remedy}", blocked.obstacle.cause));
         }
-        Ok(finished)
     }
 
     fn remark_on_programs(&self, parts: &[Vec<String>], finished: &mut Finished) {

@@ -47,8 +47,7 @@ impl Executor {
             .iter()
             .try_for_each(|it| self.check_policy_on(&aiex_contract::Need::Host(it.clone())))?;
         self.note_yes(call);
-        self.ledger
-            .intend(&key, &Intent::Command { repeatable: false })?;
+        self.ledger.intend(&key, &Intent::command(false))?;
         // where masks cannot be had, no server runs in the sandbox
         let masks = self.project_masks().ok().flatten();
         let (status, output, images) = work();

@@ -59,7 +59,7 @@ impl IgnoredFiles {
 
     /// `during` says what ran, as in "a background command".
     pub(super) fn take_notices(&mut self, during: &str) -> Vec<String> {
-        let Overwritten { kept, lost } = std::mem::take(&mut self.unnamed);
+        let Overwritten { kept, lost, .. } = std::mem::take(&mut self.unnamed);
         let fates = [
             (kept, "which `aiex undo --also-unknown` can restore"),
             (lost, "of which no copy was kept"),

@@ -1,19 +1,20 @@
 //! A call worked out before anybody is asked, and carried out exactly so or not at all.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use aiex_contract::{ExtraAccess, Need, PlannedChange, PlannedEffect, Restrictions};
-use aiex_tool_calls::{Effect, Tool, content_hash, edit::unified_diff};
+use aiex_tool_calls::{Commit, Effect, RunCommand, Tool, content_hash, edit::unified_diff};
 
 use super::{
     Executor,
-    commands::{MixFormatter, is_repeatable},
+    commands::{DATABASE_AT_STAKE, MixFormatter, is_meant_for_database, is_repeatable},
     guards::GuardNotes,
     outcome_builder::OutcomeBuilder,
     plan_writes::{PlannedFile, RefactoringNotes, WritePlan},
+    unasked_run::UnaskedRun,
 };
 use crate::{
-    FileChange, ToolCall, ToolOutcome,
+    Attendance, FileChange, ToolCall, ToolOutcome,
     access_log::AccessLog,
     error::{Error, Result},
     ledger::{CallKey, CallRecord},
@@ -21,6 +22,8 @@ use crate::{
 
 /// Bytes of all diffs of one plan; the files beyond are only named.
 const DIFFS_BYTES_MAX: usize = 4 << 20;
+/// Stands below the notes that give the reasons.
+const NEEDS_A_YES: &str = "auto mode does not do this without your yes";
 
 /// What a call would do now.
 #[derive(Debug, Clone)]
@@ -32,8 +35,13 @@ pub struct PreparedCall {
     pub cautions: Vec<String>,
     /// The sandbox confines it, and a checkpoint or Git can take it back.
     pub is_confined: bool,
+    /// The notes of its plan that say why auto mode asks about it. A yes to the rest of a turn does not cover it either.
+    pub reasons_to_ask: Vec<String>,
+    /// It was planned by [`Executor::prepare_for_auto_mode`].
+    pub(super) is_for_auto_mode: bool,
+    call_id: String,
     /// See [`Self::unasked`].
-    pub(super) is_unasked: bool,
+    unasked_run: Option<Arc<Mutex<UnaskedRun>>>,
     pub(super) for_model: Vec<String>,
     files: Vec<PlannedFile>,
     refactoring: Option<RefactoringNotes>,
@@ -64,13 +72,31 @@ impl PreparedCall {
         }
     }
 
-    /// The same for running without anybody's yes: a command sees no private file, and reaches no development database.
+    /// The same for running without anybody's yes: a command sees no private file, and changes only what undo can revert.
     #[must_use]
     pub fn unasked(&self) -> Self {
         Self {
-            is_unasked: true,
+            unasked_run: Some(Arc::default()),
             ..self.clone()
         }
+    }
+
+    /// Returns true if the call ran unasked, needed a yes after all, and was reverted. It must then be prepared again.
+    pub fn was_reverted(&self) -> bool {
+        self.unasked_run().is_some_and(|run| run.is_reverted)
+    }
+
+    pub(super) const fn is_unasked(&self) -> bool {
+        self.unasked_run.is_some()
+    }
+
+    pub(super) fn unasked_call_id(&self) -> Option<&str> {
+        self.is_unasked().then_some(&self.call_id)
+    }
+
+    pub(super) fn unasked_run(&self) -> Option<MutexGuard<'_, UnaskedRun>> {
+        let run = self.unasked_run.as_ref()?;
+        Some(run.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// The whole texts of the files that it would change.
@@ -108,7 +134,10 @@ impl PreparedCall {
             is_repeatable: true,
             cautions: Vec::new(),
             is_confined: false,
-            is_unasked: false,
+            reasons_to_ask: Vec::new(),
+            is_for_auto_mode: false,
+            call_id: String::new(),
+            unasked_run: None,
             for_model: Vec::new(),
             files,
             refactoring: None,
@@ -162,15 +191,38 @@ impl Executor {
         call: &ToolCall,
         restrictions: &Restrictions,
     ) -> std::result::Result<PreparedCall, Box<ToolOutcome>> {
+        self.prepare_as(call, restrictions, false)
+    }
+
+    /// Does the same for a call that auto mode may answer. A commit then takes only the session's own files.
+    ///
+    /// # Errors
+    /// As [`Self::prepare`].
+    pub fn prepare_for_auto_mode(
+        &self,
+        call: &ToolCall,
+        restrictions: &Restrictions,
+    ) -> std::result::Result<PreparedCall, Box<ToolOutcome>> {
+        self.prepare_as(call, restrictions, true)
+    }
+
+    fn prepare_as(
+        &self,
+        call: &ToolCall,
+        restrictions: &Restrictions,
+        is_for_auto_mode: bool,
+    ) -> std::result::Result<PreparedCall, Box<ToolOutcome>> {
         let mut trail = AccessLog::default();
-        let executor = self.under(restrictions);
+        let executor = self.for_call(restrictions);
         let allowed = executor
             .check_private(call)
             .inspect_err(|error| trail.refused("execute", &call.name, error));
         let prepared = allowed.and_then(|()| {
-            executor
-                .guarded_for(call)
-                .prepared_past_ask_list(call, &mut trail)
+            let guarded = executor.guarded_for(call);
+            match Tool::of(call) {
+                Ok(Tool::Commit(wanted)) => guarded.prepared_commit(&wanted, is_for_auto_mode),
+                _ => guarded.prepared_past_ask_list(call, &mut trail),
+            }
         });
         let prepared = prepared.and_then(|prepared| {
             let (prepared, notes) = executor.guarded_plan(call, prepared, &mut trail)?;
@@ -181,7 +233,8 @@ impl Executor {
                     notes.cautions
                 },
                 for_model: notes.for_model,
-                is_confined: executor.confines(call, &prepared.effect),
+                is_confined: executor.confines(call, &prepared),
+                call_id: call.call_id.clone(),
                 ..prepared
             })
         });
@@ -238,7 +291,7 @@ impl Executor {
     ) -> Option<ToolOutcome> {
         let executor = Self {
             prepared: Some(prepared),
-            ..self.under(restrictions)
+            ..self.for_call(restrictions)
         };
         match executor.answer_once(call) {
             Ok(outcome) => Some(outcome),
@@ -320,32 +373,11 @@ impl Executor {
                 });
             }
             Tool::RunCommand(wanted) => {
-                let access = self
-                    .plan_needs(&wanted)
-                    .and_then(|access| {
-                        self.check_command(&wanted, &access)?;
-                        if !access.is_outside() {
-                            self.check_sandbox()?;
-                        }
-                        Ok(access)
-                    })
-                    .inspect_err(|error| trail.refused("execute", &wanted.argv.join(" "), error))?;
-                let (is_repeatable, read_only) =
-                    (is_repeatable(&wanted), self.runs_read_only(&wanted));
-                let effect = PlannedEffect::Command {
-                    argv: wanted.argv,
-                    env: wanted.env,
-                    background: wanted.background,
-                    port: wanted.port,
-                    access,
-                    read_only,
-                };
-                (effect, is_repeatable)
+                return self
+                    .prepared_command(&wanted)
+                    .inspect_err(|error| trail.refused("execute", &wanted.argv.join(" "), error));
             }
-            Tool::Commit(wanted) => (
-                PlannedEffect::Commit(self.git().plan_commit(&wanted)?),
-                false,
-            ),
+            Tool::Commit(wanted) => return self.prepared_commit(&wanted, false),
             Tool::FetchPage(wanted) => {
                 let access = self
                     .plan_page(&wanted)
@@ -373,17 +405,101 @@ impl Executor {
         })
     }
 
-    fn confines(&self, call: &ToolCall, effect: &PlannedEffect) -> bool {
-        self.checkpoints.is_some()
-            && effect.access().is_none_or(|access| !access.is_outside())
-            && match effect {
-                PlannedEffect::Change { .. } => true,
-                PlannedEffect::Command { access, .. } => {
-                    matches!(Tool::of(call), Ok(Tool::RunCommand(command)) if self.confines_command(&command, access))
-                }
-                PlannedEffect::Commit(_) => self.check_policy_on(&Need::Git).is_ok(),
-                PlannedEffect::Call { .. } => false,
+    fn prepared_command(&self, wanted: &RunCommand) -> Result<PreparedCall> {
+        let mut access = self.plan_needs(wanted)?;
+        self.check_command(wanted, &access)?;
+        if !access.is_outside() {
+            self.check_sandbox()?;
+        }
+
+        let read_only = self.runs_read_only(wanted);
+        let objections = self.memory().objections.get(&wanted.words()).cloned();
+        let mut cautions = Vec::new();
+        let mut reasons_to_ask = Vec::new();
+        if let Some(objections) = objections {
+            if self.config.policy.attendance == Attendance::Nobody {
+                // The state may have changed when the model tries it again.
+                self.memory().objections.remove(&wanted.words());
             }
+            cautions.push(self.ask_or_refuse(&objections.join(" "))?);
+            reasons_to_ask = objections;
+        } else if !read_only && is_meant_for_database(wanted, &wanted.commands()) {
+            reasons_to_ask.push(DATABASE_AT_STAKE.to_owned());
+        }
+        access.notes.extend(reasons_to_ask.clone());
+        // The words of any other script do not say in which environment a task starts. Auto mode tries such a script
+        // and lets the sandbox decide, but a question about it still names the risk.
+        if reasons_to_ask.is_empty() && !read_only && is_meant_for_database(wanted, &wanted.parts())
+        {
+            access.notes.push(DATABASE_AT_STAKE.to_owned());
+        }
+
+        let effect = PlannedEffect::Command {
+            argv: wanted.argv.clone(),
+            env: wanted.env.clone(),
+            background: wanted.background,
+            port: wanted.port,
+            access,
+            read_only,
+        };
+        Ok(PreparedCall {
+            effect,
+            is_repeatable: is_repeatable(wanted),
+            cautions,
+            reasons_to_ask,
+            ..PreparedCall::of_files(Vec::new(), AccessLog::default())
+        })
+    }
+
+    fn prepared_commit(&self, wanted: &Commit, is_for_auto_mode: bool) -> Result<PreparedCall> {
+        let choice = self.git().plan_commit(wanted, is_for_auto_mode)?;
+        let mut cautions = Vec::new();
+        if let Some(objection) = choice.objection.map(|objection| objection.to_string()) {
+            self.ask_or_refuse(&objection)?;
+            cautions.push(objection);
+        }
+
+        Ok(PreparedCall {
+            effect: PlannedEffect::Commit(choice.plan),
+            is_repeatable: false,
+            cautions,
+            is_for_auto_mode,
+            ..PreparedCall::of_files(Vec::new(), AccessLog::default())
+        })
+    }
+
+    /// Returns the caution for a call that auto mode may not answer, or refuses the call if nobody can be asked.
+    fn ask_or_refuse(&self, reasons: &str) -> Result<String> {
+        if self.config.policy.attendance == Attendance::Nobody {
+            let said = format!("this needs the user's yes, and nobody can be asked. {reasons}");
+            return Err(Error::Blocked { said });
+        }
+        Ok(NEEDS_A_YES.to_owned())
+    }
+
+    /// Says whether auto mode may try the call without a question.
+    fn confines(&self, call: &ToolCall, prepared: &PreparedCall) -> bool {
+        let effect = &prepared.effect;
+        if self.checkpoints.is_none()
+            || !prepared.reasons_to_ask.is_empty()
+            || effect.access().is_some_and(ExtraAccess::is_outside)
+        {
+            return false;
+        }
+
+        match (effect, Tool::of(call)) {
+            (PlannedEffect::Change { .. }, _) => true,
+            (PlannedEffect::Command { access, .. }, Ok(Tool::RunCommand(wanted))) => {
+                !wanted.background
+                    && self.sandbox().tier().can_hide_files()
+                    && !(access.needs.contains(&Need::Git)
+                        && self.may_show_private_history(&wanted))
+            }
+            (PlannedEffect::Commit(_), _) => {
+                prepared.is_for_auto_mode && self.check_policy_on(&Need::Git).is_ok()
+            }
+            (PlannedEffect::Command { .. } | PlannedEffect::Call { .. }, _) => false,
+        }
     }
 
     /// Says why no command can start here.

@@ -18,7 +18,7 @@ use crate::{
 impl Executor {
     /// Does what [`Self::run`] does, under restrictions that hold for this call alone.
     pub fn execute_restricted(&self, call: &ToolCall, restrictions: &Restrictions) -> ToolOutcome {
-        self.under(restrictions).run(call)
+        self.for_call(restrictions).run(call)
     }
 
     /// Runs a job with masks wherever it sees the project, and says what they could not prevent.
@@ -96,6 +96,20 @@ impl Executor {
             .open(&file);
         made.map_err(|error| Error::io("preparing the sandbox", error))?;
         Ok(file)
+    }
+
+    /// Returns the executor that plans or runs one call of the session.
+    pub(super) fn for_call(&self, restrictions: &Restrictions) -> Self {
+        let mut executor = self.under(restrictions);
+
+        // Deny lists and hooks restrain the model. An undo is the user's own action, and must restore every byte.
+        if self.memory().is_undo {
+            let policy = &mut executor.config.policy;
+            policy.deny_list = Default::default();
+            policy.ask_list = Default::default();
+            policy.hooks.clear();
+        }
+        executor
     }
 
     pub(super) fn under(&self, restrictions: &Restrictions) -> Self {

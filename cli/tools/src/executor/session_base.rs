@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use aiex_checkpoints::{BaseTree, Blob, Checkpoints, ObjectId};
+use aiex_checkpoints::{BaseTree, Blob, Checkpoints, ObjectId, Overlay};
 use aiex_verification::inputs::tree_hash;
 
 use super::{Executor, session_record::SessionRecord};
@@ -51,6 +51,23 @@ impl Executor {
                 is_whole: false,
                 ..of_commit()
             },
+        }
+    }
+
+    /// Returns the files that the session is known to have changed, as they would be without its changes.
+    pub(super) fn known_work(&self) -> Overlay {
+        let (Some(record), Some(store)) = (self.session_record(), &self.checkpoints) else {
+            return Overlay::new();
+        };
+
+        let base = Checkpoints::open(store, today_ms())
+            .and_then(|mut store| store.base_of_steps(&record.steps()));
+        match base {
+            Ok(base) => base.without_work.into_iter().next().unwrap_or_default(),
+            Err(error) => {
+                tracing::warn!(%error, "could not read the session's checkpoints");
+                Overlay::new()
+            }
         }
     }
 

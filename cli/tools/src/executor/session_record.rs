@@ -26,6 +26,7 @@ const CHANGED_IGNORE_RULES: &str = "ignore-rules";
 const FILES: &str = "files";
 const RAN_COMMAND: &str = "ran-command";
 const BACKGROUND_MARK: &str = "background";
+const STASHES: &str = "stashes";
 const SCRATCH: &str = "scratch";
 
 /// A directory in the state directory.
@@ -63,6 +64,7 @@ impl Executor {
         let mut memory = self.memory();
         session_id.clone_into(&mut memory.session_id);
         (memory.session, memory.is_free_request) = (Some(record), task.ask_options().is_some());
+        memory.is_undo = matches!(task, Task::Undo { .. });
         memory.named_tests.clear();
         drop(memory);
         self.note_request(&task.asked());
@@ -200,6 +202,18 @@ impl SessionRecord {
 
     pub(super) fn note_command(&self) {
         self.write(&self.0.join(RAN_COMMAND), &());
+    }
+
+    /// Returns the commits of the stashes that the session's unasked commands have made.
+    pub(super) fn stashes(&self) -> Vec<String> {
+        read(&self.0.join(STASHES)).unwrap_or_default()
+    }
+
+    pub(super) fn note_stashes(&self, made: impl Iterator<Item = String>) {
+        let made = Vec::from_iter(made);
+        if !made.is_empty() {
+            self.write(&self.0.join(STASHES), &[self.stashes(), made].concat());
+        }
     }
 
     pub(super) fn background_mark(&self) -> Option<BackgroundMark> {

@@ -83,8 +83,10 @@ impl Executor {
         let is_unasked = self
             .prepared
             .as_ref()
-            .is_some_and(|prepared| prepared.is_unasked);
-        let is_task = |words: &[String]| matches!(words, [mix, task, ..] if mix == "mix" && (!is_unasked || git_words::has(VERDICT_TASKS, task)));
+            .is_some_and(|prepared| prepared.is_unasked());
+        let is_mix = |words: &Vec<String>| {
+            matches!(&words[..], [mix, _, ..] if mix == "mix") || is_filter(words)
+        };
         let writes_git = self.approved().needs.contains(&Need::Git);
         if !self.rules.are_binding
             && (is_git_without_content(command) || writes_git && self.has_private_history())
@@ -92,11 +94,8 @@ impl Executor {
             Sight::Everything
         } else if self.runs_read_only(command) {
             Sight::Unasked
-        } else if command
-            .commands()
-            .iter()
-            .all(|words| is_task(words) || is_filter(words))
-            && (!is_unasked || command.env.is_empty())
+        } else if runs_only_verdict_tasks(command)
+            || !is_unasked && command.commands().iter().all(is_mix)
         {
             Sight::AllFiles
         } else if is_unasked {
@@ -148,6 +147,11 @@ impl Executor {
             rules,
             ..self.clone()
         }
+    }
+
+    /// Returns true if a command that may write Git's directory could show a committed private file.
+    pub(super) fn may_show_private_history(&self, wanted: &RunCommand) -> bool {
+        !is_git_without_content(wanted) && self.has_private_history()
     }
 
     pub(super) fn hides_history(&self) -> bool {
@@ -203,6 +207,16 @@ impl Executor {
         );
         job.mounts.extend(covers);
     }
+}
+
+/// Returns true for a command that runs nothing but the Mix tasks of a verdict, perhaps piped into `tail`.
+pub(super) fn runs_only_verdict_tasks(command: &RunCommand) -> bool {
+    let is_verdict_task = |words: &[String]| matches!(words, [mix, task, ..] if mix == "mix" && git_words::has(VERDICT_TASKS, task));
+    let commands = command.commands();
+    command.env.is_empty()
+        && commands
+            .iter()
+            .all(|words| is_verdict_task(words) || is_filter(words))
 }
 
 /// Git that shows names and messages, perhaps piped into `head`.

@@ -29,7 +29,7 @@ fn answers_survive_a_restart_and_other_arguments_are_noticed() {
     let state = tempfile::tempdir().unwrap();
     let ledger = Ledger::open(state.path()).unwrap();
     assert_eq!(ledger.look_up(&key("1")).unwrap(), CallRecord::Nothing);
-    let intent = Intent::Command { repeatable: true };
+    let intent = Intent::command(true);
     ledger.intend(&key("1"), &intent).unwrap();
     assert_eq!(
         ledger.look_up(&key("1")).unwrap(),

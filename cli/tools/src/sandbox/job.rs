@@ -52,6 +52,8 @@ pub(crate) struct Job {
     pub(crate) write_watch: Option<Arc<OwnedFd>>,
     /// Ports of this machine's loopback that are forwarded.
     pub(crate) services: Vec<u16>,
+    /// Decides which of its programs may reach the services. Without a gate, all of them may.
+    pub(crate) service_gate: Option<Arc<super::ServiceGate>>,
     /// The socket of a published port, and that port.
     pub(crate) published: Option<(std::os::fd::RawFd, u16)>,
     /// Sees the whole machine read-only and can open no socket: for asking a version manager.

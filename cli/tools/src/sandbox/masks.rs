@@ -67,8 +67,21 @@ impl Masks {
             if real.ancestors().skip(1).any(is_masked) {
                 continue;
             }
-            all.push(mount.clone());
-            let writes = matches!(mount.access, Access::Write | Access::WriteUnprotected);
+            let mut writes = matches!(mount.access, Access::Write | Access::WriteUnprotected);
+            // A writable mount inside an unwritable directory would lift the rule, unless it is one of our own.
+            let is_read_only = |above| self.places.get(above) == Some(&Mask::ReadOnly);
+            if writes
+                && real.ancestors().skip(1).any(is_read_only)
+                && !self.own.iter().any(|own| real.starts_with(own))
+            {
+                writes = false;
+                all.push(Mount {
+                    access: Access::Read,
+                    ..mount.clone()
+                });
+            } else {
+                all.push(mount.clone());
+            }
             for (place, mask) in &self.places {
                 let Ok(rest) = place.strip_prefix(real) else {
                     continue;

@@ -1,6 +1,11 @@
 //! Where the kernel announces no writes: commands run unwatched, so their changes have no known author.
 
-use std::{io, os::fd::OwnedFd, path::Path, sync::Arc};
+use std::{
+    io,
+    os::fd::OwnedFd,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use aiex_contract::Writers;
 
@@ -14,6 +19,14 @@ impl NoWriteWatch {
     }
 
     pub(crate) const fn socket(&self) -> Arc<OwnedFd> {
+        match *self {}
+    }
+
+    pub(crate) fn expect_read_only(&self, _paths: Vec<PathBuf>) {
+        match *self {}
+    }
+
+    pub(crate) const fn refused_paths(&self) -> Vec<PathBuf> {
         match *self {}
     }
 

@@ -48,11 +48,7 @@ pub(super) fn with_variable(setting: &str) -> Vec<i32> {
     if cfg!(target_os = "linux") {
         let has_it = |entry: fs::DirEntry| {
             let pid = entry.file_name().to_str()?.parse().ok()?;
-            let environment = fs::read(entry.path().join("environ")).ok()?;
-            environment
-                .split(|byte| *byte == 0)
-                .any(|found| found == setting.as_bytes())
-                .then_some(pid)
+            has_variable(pid, setting).then_some(pid)
         };
         return entries("/proc".into()).filter_map(has_it).collect();
     }
@@ -72,6 +68,14 @@ pub(super) fn with_variable(setting: &str) -> Vec<i32> {
         .lines()
         .filter_map(has_it)
         .collect()
+}
+
+/// Says whether a process was started with `NAME=VALUE` in its environment. Always false without `/proc`.
+pub(super) fn has_variable(pid: i32, setting: &str) -> bool {
+    fs::read(format!("/proc/{pid}/environ")).is_ok_and(|environment| {
+        let mut settings = environment.split(|byte| *byte == 0);
+        settings.any(|found| found == setting.as_bytes())
+    })
 }
 
 /// The files that a process holds open; none without `/proc`.

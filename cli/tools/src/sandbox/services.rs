@@ -17,7 +17,7 @@ use std::{
 
 use rustix::event::{PollFd, PollFlags, poll};
 
-use super::forwarder::receive_socket;
+use super::{ServiceGate, forwarder::receive_socket};
 use crate::{Cancellation, Error, FileAccess, Result};
 
 /// Connections at one time; each has two threads. A test pool has two for each processor.
@@ -40,7 +40,7 @@ pub(super) struct ForwardedConnection {
 
 impl Services {
     /// Also gives the socket over which the inside sends its listeners.
-    pub(super) fn start(ports: &[u16]) -> Result<(Self, OwnedFd)> {
+    pub(super) fn start(ports: &[u16], gate: Option<Arc<ServiceGate>>) -> Result<(Self, OwnedFd)> {
         let failed = |error| Error::io("forwarding granted ports into the sandbox", error);
         let (ours, theirs) = UnixStream::pair().map_err(failed)?;
         let (stop, traffic) = (Cancellation::new()?, Arc::<Mutex<_>>::default());
@@ -48,7 +48,9 @@ impl Services {
             let (ports, stop, traffic) = (ports.to_vec(), stop.clone(), Arc::clone(&traffic));
             move || {
                 let mut relays = Vec::new();
-                if let Err(error) = accept(&ours, &ports, &stop, &traffic, &mut relays) {
+                if let Err(error) =
+                    accept(&ours, &ports, gate.as_deref(), &stop, &traffic, &mut relays)
+                {
                     tracing::warn!(%error, "stopped forwarding granted ports into the sandbox");
                 }
                 relays.into_iter().for_each(ForwardedConnection::end);
@@ -92,6 +94,7 @@ pub(crate) fn is_listening(port: u16) -> bool {
 fn accept(
     inside: &UnixStream,
     ports: &[u16],
+    gate: Option<&ServiceGate>,
     stop: &Cancellation,
     traffic: &Arc<Mutex<BTreeMap<u16, u64>>>,
     relays: &mut Vec<ForwardedConnection>,
@@ -111,10 +114,10 @@ fn accept(
             continue;
         };
         relays.retain(ForwardedConnection::is_open);
-        if relays.len() < OPEN_MAX {
-            // a unix socket is read and written in the same way
-            relays
-                .extend(ForwardedConnection::start(client.into(), *port, Arc::clone(traffic)).ok());
+        // a unix socket is read and written in the same way
+        let client = TcpStream::from(client);
+        if relays.len() < OPEN_MAX && gate.is_none_or(|gate| gate.admits(&client, *port)) {
+            relays.extend(ForwardedConnection::start(client, *port, Arc::clone(traffic)).ok());
         }
     }
     Ok(())

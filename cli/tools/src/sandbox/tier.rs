@@ -35,6 +35,11 @@ impl Tier {
         matches!(self, Self::Bubblewrap | Self::Landlock | Self::Seatbelt)
     }
 
+    /// Says whether each connection to a granted service passes through Aiex, which can then refuse it.
+    pub const fn forwards_services(self) -> bool {
+        matches!(self, Self::Bubblewrap | Self::Landlock)
+    }
+
     /// Whether a job can reach listed hosts, and no others.
     pub const fn has_proxy(self) -> bool {
         matches!(

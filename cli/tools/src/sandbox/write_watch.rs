@@ -5,6 +5,7 @@
 //! This is evidence for undo and no boundary: every call goes on. The thread ends with [`WriteWatch::finish`].
 
 mod notifications;
+mod read_only_paths;
 mod system_calls;
 mod tally;
 #[cfg(test)]
@@ -13,7 +14,7 @@ mod tests;
 use std::{
     io,
     os::{fd::OwnedFd, unix::net::UnixStream},
-    path::Path,
+    path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     thread::JoinHandle,
 };
@@ -59,6 +60,16 @@ impl WriteWatch {
     /// For [`super::Job::write_watch`].
     pub(crate) fn socket(&self) -> Arc<OwnedFd> {
         Arc::clone(&self.socket)
+    }
+
+    /// Names absolute paths that the command cannot change, so that [`Self::refused_paths`] can tell whether it tried.
+    pub(crate) fn expect_read_only(&self, paths: Vec<PathBuf>) {
+        locked(&self.tally).read_only.all = paths;
+    }
+
+    /// Returns the read-only paths that the command has tried to change.
+    pub(crate) fn refused_paths(&self) -> Vec<PathBuf> {
+        Vec::from_iter(locked(&self.tally).read_only.attempted.clone())
     }
 
     /// `None` when the command ran unwatched: in a container, or where the kernel refuses.

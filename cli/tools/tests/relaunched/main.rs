@@ -7,6 +7,7 @@
     dead_code
 )]
 
+mod auto_mode;
 mod egress;
 mod features;
 mod landlock;
@@ -19,6 +20,7 @@ fn main() -> std::process::ExitCode {
     aiex_tools::sandbox::reexec_main_if_child();
     let mut trials = Vec::new();
     for (module, tests) in [
+        ("auto_mode", auto_mode::TESTS),
         ("egress", egress::TESTS),
         ("features", features::TESTS),
         ("landlock", landlock::TESTS),

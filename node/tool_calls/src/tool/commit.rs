@@ -14,7 +14,7 @@ const BRANCH_BYTES_MAX: usize = 200;
 const PATHS_MAX: usize = 1_000;
 
 /// Without `paths` it takes what is staged, or else all changes of the project.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Commit {
     pub message: Option<String>,

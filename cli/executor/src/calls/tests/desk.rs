@@ -283,8 +283,9 @@ impl Desk {
     fn act(&mut self) {
         for action in self.calls.actions().unwrap() {
             match action {
-                CallAction::Prepare(call, rules) => {
-                    self.to_host.push_back(HostRequest::Prepare(call, rules));
+                CallAction::Prepare(call, rules, is_auto_mode) => {
+                    self.to_host
+                        .push_back(HostRequest::Prepare(call, rules, is_auto_mode));
                 }
                 CallAction::Run(call, rules, prepared) => self
                     .to_host

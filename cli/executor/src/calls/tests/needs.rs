@@ -213,6 +213,7 @@ fn approver(state: &ProjectState, call: &ToolCall, mode: Mode, answer: &Answer) 
                     open_needs,
                     cautions: Vec::new(),
                     is_confined: false,
+                    is_irreversible: false,
                 },
                 &PersonChoice::All,
             )

@@ -50,6 +50,8 @@ pub(super) struct Effects {
     of_others: Vec<String>,
     /// Copies of ignored files: named, without their text.
     copies: Vec<FileChange>,
+    /// Files that the model may not read. They are named, and their text stays on this machine.
+    denied: Vec<FileChange>,
     left_out: usize,
     complete: bool,
     made_git: bool,
@@ -105,6 +107,7 @@ impl Sources {
             is_alone: Vec::new(),
             of_others: Vec::new(),
             copies: Vec::new(),
+            denied: Vec::new(),
             left_out: 0,
             complete: self.complete && after.complete,
             made_git: after.has_git && !self.has_git,
@@ -152,10 +155,21 @@ impl Sources {
 }
 
 impl Effects {
+    /// Keeps the text of some files out of the session's log. The checkpoint still has them, so undo restores them.
+    pub(super) fn withhold(&mut self, is_denied: impl Fn(&str) -> bool) {
+        let denied = self
+            .changes
+            .extract_if(.., |change| is_denied(&change.path));
+        self.denied.extend(denied);
+    }
+
     /// Keeps the changes that are the command's or may be, as far as they fit into an answer.
     pub(super) fn attribute(&mut self, writers: Option<&Writers>) {
-        self.copies
-            .retain(|copy| writers.is_none_or(|it| it.may_have_written(Path::new(&copy.path))));
+        for named in [&mut self.copies, &mut self.denied] {
+            named.retain(|file| {
+                writers.is_none_or(|writers| writers.may_have_written(Path::new(&file.path)))
+            });
+        }
         let mut bytes = 0;
         for change in std::mem::take(&mut self.changes) {
             let path = Path::new(&change.path);
@@ -190,8 +204,8 @@ impl Effects {
 
     /// One access record per changed file.
     pub(super) fn record(&self, trail: &mut AccessLog) {
-        for copy in &self.copies {
-            trail.allowed_with(operation(copy), &copy.path, DURING_COMMAND.into(), 0);
+        for file in self.copies.iter().chain(&self.denied) {
+            trail.allowed_with(operation(file), &file.path, DURING_COMMAND.into(), 0);
         }
         for (change, is_alone) in self.changes.iter().zip(&self.is_alone) {
             let reason = if *is_alone {
@@ -209,6 +223,7 @@ impl Effects {
         let mut lines: String = self
             .changes
             .iter()
+            .chain(&self.denied)
             .map(|change| format!("[{} {}]\n", operation(change), change.path))
             .collect();
         for copy in &self.copies {

@@ -3,7 +3,11 @@
 use aiex_contract::Need;
 use aiex_tool_calls::RunCommand;
 
-use super::{super::Executor, exchange::Exchange, git_write::LentGit};
+use super::{
+    super::{Executor, unasked_run::Objection},
+    exchange::Exchange,
+    git_write::LentGit,
+};
 use crate::{
     error::Result,
     sandbox::{Finished, Job},
@@ -47,10 +51,14 @@ impl<'h> CommandHistory<'h> {
     }
 
     /// Takes over what Git did, and says what the command could not see.
-    pub(super) fn finish(self, finished: Result<Finished>) -> Result<Finished> {
+    pub(super) fn finish(
+        self,
+        finished: Result<Finished>,
+        objections: &mut Vec<Objection>,
+    ) -> Result<Finished> {
         let settled = self
             .writable
-            .map(|lent| lent.settle(&self.tools.git(), true));
+            .map(|lent| lent.settle(&self.tools.git(), true, objections));
         let mut finished = finished?;
         finished.broke_rules |= matches!(settled, Some(Err(_)));
         let mut remarks = settled

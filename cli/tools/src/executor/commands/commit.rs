@@ -11,6 +11,7 @@ use super::{
     exchange::Exchange,
     outside_notes::OutsideNotes,
     read_git::{ProjectGit, output_of},
+    unasked_commit::CommitChoice,
 };
 use crate::{
     Attendance, ToolOutcome,
@@ -61,8 +62,12 @@ pub(super) struct PersonalGit {
 }
 
 impl ProjectGit<'_> {
-    pub(in crate::executor) fn plan_commit(&self, wanted: &Commit) -> Result<PlannedCommit> {
-        self.plan_commit_with(wanted, &self.personal_git()?)
+    pub(in crate::executor) fn plan_commit(
+        &self,
+        wanted: &Commit,
+        only_own_files: bool,
+    ) -> Result<CommitChoice> {
+        self.choose_commit(wanted, &self.personal_git()?, only_own_files)
     }
 
     pub(in crate::executor) fn commit(
@@ -147,7 +152,12 @@ impl ProjectGit<'_> {
         Ok(access)
     }
 
-    fn plan_commit_with(&self, wanted: &Commit, git: &PersonalGit) -> Result<PlannedCommit> {
+    /// Returns the plan, and the files that it commits by their paths in the project.
+    pub(super) fn plan_commit_with(
+        &self,
+        wanted: &Commit,
+        git: &PersonalGit,
+    ) -> Result<(PlannedCommit, Vec<String>)> {
         let refusal = |reason: &str, remedy| {
             Err(Error::Uncommitted {
                 reason: reason.to_owned(),
@@ -176,7 +186,7 @@ impl ProjectGit<'_> {
         access
             .notes
             .splice(..0, exchange.text("left").map(|_| ONLY_STAGED.to_owned()));
-        Ok(PlannedCommit {
+        let plan = PlannedCommit {
             access,
             parent: next(),
             tree: next(),
@@ -189,21 +199,33 @@ impl ProjectGit<'_> {
                 .map(|it| it.replace('\t', " "))
                 .collect(),
             diff: clip(text("diff"), DIFF_BYTES_MAX),
-        })
+        };
+        Ok((
+            plan,
+            [exchange.names("paths"), exchange.names("removed")].concat(),
+        ))
     }
 
     fn make_commit(&self, wanted: &Commit, key: &CallKey) -> Result<String> {
         let mut git = self.personal_git()?;
-        let plan = self.plan_commit_with(wanted, &git)?;
+        let only_own_files = self
+            .tools
+            .prepared
+            .as_ref()
+            .is_some_and(|prepared| prepared.is_for_auto_mode);
+        let CommitChoice {
+            arguments,
+            plan,
+            left_out,
+            ..
+        } = self.choose_commit(wanted, &git, only_own_files)?;
         let shown = self.tools.prepared.as_ref().map(|it| &it.effect);
         if shown.map_or(plan.access.is_outside(), |it| {
             *it != PlannedEffect::Commit(plan.clone())
         }) {
             return Err(Error::Outdated);
         }
-        self.tools
-            .ledger
-            .intend(key, &Intent::Command { repeatable: false })?;
+        self.tools.ledger.intend(key, &Intent::command(false))?;
         let directories = self
             .tools
             .git_directories()
@@ -212,53 +234,15 @@ impl ProjectGit<'_> {
         git.job
             .mounts
             .extend(directories.map(|it| Mount::same(it, Access::Write)));
-        let (finished, exchange) = self.run_commit_script(git.job, wanted, Some(&plan))?;
-        let notes = String::from_iter(
-            plan.access
-                .notes
-                .iter()
-                .filter(|it| !plan.access.is_outside() || *it == ONLY_STAGED)
-                .map(|it| format!("{it}\n")),
-        );
-        let Some(id) = exchange.text("done") else {
-            if plan.access.is_outside() && !matches!(finished.exit, Some(EXIT_OUTDATED..100)) {
-                return Err(Error::Uncommitted {
-                    reason: format!(
-                        "Git or one of its hooks refused ({})\n{notes}{}",
-                        finished.end(),
-                        finished.combined().trim_end()
-                    ),
-                    remedy: "fix the cause, then commit again",
-                });
-            }
-            return check(finished).and(Err(Error::Cancelled));
-        };
-        let branch = if plan.branch.is_empty() {
-            "a detached HEAD"
-        } else {
-            &plan.branch
-        };
-        let mut told = match &plan.message {
-            Some(_) => format!(
-                "committed {id:.12} on {branch}\n{}\n{notes}",
-                exchange
-                    .text("files")
-                    .unwrap_or_default()
-                    .trim_end()
-                    .replace('\t', " ")
-            ),
-            None => format!("switched to the new branch {branch}\n{notes}"),
-        };
-        if let Some(files) = exchange.text("amended").filter(|it| !it.is_empty()) {
-            told += &format!(
-                "Hooks changed what was committed: {}\n",
-                files.trim_end().replace('\t', " ").replace('\n', ", ")
-            );
+        let unasked = self.record_if_unasked(&plan)?;
+        let ran = self.run_commit_script(git.job, &arguments, Some(&plan));
+        if let Some(Err(error)) = unasked.map(|mut unasked| unasked.finish()) {
+            let notice = format!("undo will not revert this commit: {error}");
+            self.tools.memory().notices.push(notice);
         }
-        if let Err(error) = check(finished) {
-            told += &format!("The index was not updated; `git reset` does that. {error}\n");
-        }
-        Ok(told)
+
+        let (finished, exchange) = ran?;
+        report(&plan, left_out.as_deref(), finished, &exchange)
     }
 
     fn run_commit_script(
@@ -351,6 +335,63 @@ impl ProjectGit<'_> {
             setup,
         })
     }
+}
+
+/// Returns what the model is told of a commit that the script has made, or why there is none.
+fn report(
+    plan: &PlannedCommit,
+    left_out: Option<&str>,
+    finished: Finished,
+    exchange: &Exchange,
+) -> Result<String> {
+    let notes = String::from_iter(
+        plan.access
+            .notes
+            .iter()
+            .filter(|it| {
+                !plan.access.is_outside() || *it == ONLY_STAGED || Some(it.as_str()) == left_out
+            })
+            .map(|it| format!("{it}\n")),
+    );
+    let Some(id) = exchange.text("done") else {
+        if plan.access.is_outside() && !matches!(finished.exit, Some(EXIT_OUTDATED..100)) {
+            return Err(Error::Uncommitted {
+                reason: format!(
+                    "Git or one of its hooks refused ({})\n{notes}{}",
+                    finished.end(),
+                    finished.combined().trim_end()
+                ),
+                remedy: "fix the cause, then commit again",
+            });
+        }
+        return check(finished).and(Err(Error::Cancelled));
+    };
+    let branch = if plan.branch.is_empty() {
+        "a detached HEAD"
+    } else {
+        &plan.branch
+    };
+    let mut told = match &plan.message {
+        Some(_) => format!(
+            "committed {id:.12} on {branch}\n{}\n{notes}",
+            exchange
+                .text("files")
+                .unwrap_or_default()
+                .trim_end()
+                .replace('\t', " ")
+        ),
+        None => format!("switched to the new branch {branch}\n{notes}"),
+    };
+    if let Some(files) = exchange.text("amended").filter(|it| !it.is_empty()) {
+        told += &format!(
+            "Hooks changed what was committed: {}\n",
+            files.trim_end().replace('\t', " ").replace('\n', ", ")
+        );
+    }
+    if let Err(error) = check(finished) {
+        told += &format!("The index was not updated; `git reset` does that. {error}\n");
+    }
+    Ok(told)
 }
 
 fn check(finished: Finished) -> Result<()> {

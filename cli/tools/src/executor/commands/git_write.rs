@@ -8,7 +8,12 @@ use std::{
 use aiex_contract::Need;
 use aiex_tool_calls::RunCommand;
 
-use super::{super::agent_settings, exchange::Exchange, read_git::ProjectGit};
+use super::{
+    super::{agent_settings, unasked_run::Objection},
+    exchange::Exchange,
+    read_git::ProjectGit,
+    unasked_git::UnaskedGit,
+};
 use crate::{
     error::{Error, Result},
     git_quarantine::GitQuarantine,
@@ -42,6 +47,8 @@ pub(super) struct LentGit {
     quarantine: GitQuarantine,
     /// Made beforehand, as that takes programs which a cancel would stop.
     settling: Job,
+    /// Set if nobody was asked about the command.
+    unasked: Option<UnaskedGit>,
     _only_user: Lock,
 }
 
@@ -221,8 +228,17 @@ impl ProjectGit<'_> {
         job.env.extend(
             ["GIT_EDITOR", "GIT_SEQUENCE_EDITOR"].map(|name| (name.to_owned(), ":".to_owned())),
         );
-        let quarantine = GitQuarantine::open(&place, &self.tools.git_directories())
-            .map_err(|error| Error::io("copying Git's directory", error))?;
+        let unasked_call = self
+            .tools
+            .prepared
+            .as_ref()
+            .and_then(|prepared| prepared.unasked_call_id());
+        let quarantine = GitQuarantine::open(
+            &place,
+            &self.tools.git_directories(),
+            unasked_call.map(str::to_owned),
+        )
+        .map_err(|error| Error::io("copying Git's directory", error))?;
         if self.tools.sandbox().can_move_mounts() {
             job.mounts.extend(quarantine.mounts());
         } else {
@@ -232,10 +248,18 @@ impl ProjectGit<'_> {
         }
         job.sees_history = true;
         Ok(LentGit {
+            unasked: self.begin_if_unasked(&quarantine)?,
             quarantine,
             settling,
             _only_user: lock,
         })
+    }
+
+    fn begin_if_unasked(&self, quarantine: &GitQuarantine) -> Result<Option<UnaskedGit>> {
+        let call_id = quarantine.unasked_call.as_ref();
+        call_id
+            .map(|id| self.begin_unasked(id, &quarantine.common))
+            .transpose()
     }
 
     /// Takes over what Git did in a command whose `aiex` was killed.
@@ -247,17 +271,22 @@ impl ProjectGit<'_> {
         if let Some(Ok(Some(lock))) = lock
             && let Some(quarantine) = GitQuarantine::left_in(&place)
             && let Ok(settling) = self.git_job()
+            && let Ok(unasked) = self.begin_if_unasked(&quarantine)
         {
-            for remark in (LentGit {
+            let lent = LentGit {
                 quarantine,
                 settling,
+                unasked,
                 _only_user: lock,
-            })
-            .settle(self, false)
-            .unwrap_or_else(|failure| vec![failure])
-            {
+            };
+            let mut objections = Vec::new();
+            let remarks = lent.settle(self, false, &mut objections);
+            for remark in remarks.unwrap_or_else(|failure| vec![failure]) {
                 tracing::warn!(remark, "took over the Git commands of an interrupted call");
             }
+            self.tools.memory().notices.extend(objections.iter().map(|objection| {
+                format!("what an interrupted command did in Git was discarded, because it needs your yes. {objection}")
+            }));
         }
     }
 
@@ -309,23 +338,46 @@ fn leaves_tree(subcommand: &str, arguments: &[String]) -> bool {
 
 impl LentGit {
     /// Gives remarks for the command's output. Fails when nothing of what Git did is kept.
+    ///
+    /// Nothing is kept either if there are `objections` to the command. Those that Git's state gives are added.
     pub(super) fn settle(
-        self,
+        mut self,
         git: &ProjectGit<'_>,
         is_live: bool,
+        objections: &mut Vec<Objection>,
     ) -> std::result::Result<Vec<String>, String> {
-        let settled = self.checked(git).and_then(|mut remarks| {
-            remarks.extend(
-                self.quarantine
-                    .take_back(is_live)
-                    .map_err(|error| error.to_string())?,
-            );
-            Ok(remarks)
-        });
+        let settled = self.take_over(git, is_live);
         self.quarantine.remove();
+
+        if let Some(unasked) = self.unasked {
+            unasked
+                .finish_or_revert(objections, || git.tools.known_work())
+                .map_err(|error| error.to_string())?;
+        }
         settled.map_err(|cause| {
             format!("its changes to Git's index, commits and branches were discarded: {cause}")
         })
+    }
+
+    fn take_over(
+        &mut self,
+        git: &ProjectGit<'_>,
+        is_live: bool,
+    ) -> std::result::Result<Vec<String>, String> {
+        if let Some(unasked) = &mut self.unasked {
+            let changed = self
+                .quarantine
+                .changed_files()
+                .map_err(|error| error.to_string())?;
+            // The settings say which branch follows which.
+            let files = changed.into_iter().chain(["config".into()]);
+            unasked.keep(files).map_err(|error| error.to_string())?;
+        }
+
+        let mut remarks = self.checked(git)?;
+        let taken_back = self.quarantine.take_back(is_live);
+        remarks.extend(taken_back.map_err(|error| error.to_string())?);
+        Ok(remarks)
     }
 
     fn checked(&self, git: &ProjectGit<'_>) -> std::result::Result<Vec<String>, String> {

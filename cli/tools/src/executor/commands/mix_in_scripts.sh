@@ -47,5 +47,10 @@ case ${MIX_ENV:=dev} in
   *) MIX_BUILD_PATH=$TMPDIR/_build/$MIX_ENV ;;
 esac
 export MIX_ENV MIX_BUILD_PATH
+
+# In auto mode, only a task with this key reaches the database. See service_gate.rs.
+if [ "$MIX_ENV" = test ] && [ -n "$aiex_task" ] && [ -n "$AIEX_TESTS_KEY" ]; then
+  export AIEX_TEST_TASK="$AIEX_TESTS_KEY"
+fi
 [ -n "$aiex_task" ] || exec "$aiex_program" "$@"
 exec "$aiex_program" -e "$AIEX_BOOT" "$@"

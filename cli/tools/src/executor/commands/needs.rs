@@ -151,13 +151,18 @@ impl Executor {
             .any(|it| it.starts_with(real) || real.starts_with(it))
     }
 
-    /// Of the approved plan. A call without a plan gets nothing.
+    /// Returns the access of the approved plan. A call without a plan gets nothing.
     pub(in crate::executor) fn approved(&self) -> ExtraAccess {
-        self.prepared
-            .as_ref()
-            .and_then(|it| it.effect.access())
-            .cloned()
-            .unwrap_or_default()
+        let Some(prepared) = &self.prepared else {
+            return ExtraAccess::default();
+        };
+
+        // The notes on what undo cannot restore were for the user's question, and are no part of the access.
+        let mut access = prepared.effect.access().cloned().unwrap_or_default();
+        access.notes.retain(|note| {
+            !prepared.reasons_to_ask.contains(note) && note != super::DATABASE_AT_STAKE
+        });
+        access
     }
 
     /// The same for the audit log. The policy may have changed since the plan was made.

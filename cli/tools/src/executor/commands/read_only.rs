@@ -103,7 +103,8 @@ impl Executor {
                 .map(|copy| copy.hashes(&mut self.read_files()))
         };
         let before = hashes().unwrap_or_default();
-        let mut finished = history.finish(self.run_job(&wanted.argv.join(" "), &job))?;
+        let finished = self.run_job(&wanted.argv.join(" "), &job);
+        let mut finished = history.finish(finished, &mut Vec::new())?;
         self.remark_on_programs(&parts, &mut finished);
         if let Some(names) = changed(&before, &hashes().unwrap_or_default()) {
             finished.remark(&format!(

@@ -132,7 +132,7 @@ fn an_interrupted_command_is_not_guessed() {
     let key = CallKey::new(&call.call_id, &call.name, &call.arguments);
     kit.executor
         .ledger
-        .intend(&key, &Intent::Command { repeatable: false })
+        .intend(&key, &Intent::command(false))
         .unwrap();
     let outcome = kit.again().run(&call);
     assert_eq!(outcome.status, ToolStatus::Failed);

@@ -13,7 +13,7 @@ use libc::{c_long, sock_filter};
 use crate::path::PATH_BYTES_MAX;
 
 /// An `open` with none of these changes nothing.
-const WRITING: i32 = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC;
+pub(super) const WRITING: i32 = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC;
 /// Has this number everywhere; `libc` does not name it on every architecture.
 const SYS_FCHMODAT2: c_long = 452;
 

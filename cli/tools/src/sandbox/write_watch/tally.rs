@@ -19,7 +19,7 @@ use aiex_contract::Writers;
 use aiex_project_files::is_fetched_or_built;
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 
-use super::system_calls::AnnouncedWrite;
+use super::{read_only_paths::ReadOnlyPaths, system_calls::AnnouncedWrite};
 use crate::clock::today;
 
 /// Paths that are followed of one command; of further ones the writer is not known.
@@ -47,6 +47,7 @@ pub(super) struct WriteTally {
     renames: Vec<(PathBuf, PathBuf)>,
     has_gaps: bool,
     is_watching: bool,
+    pub(super) read_only: ReadOnlyPaths,
 }
 
 /// A path that the command named in a call.
@@ -73,6 +74,7 @@ impl WriteTally {
             renames: Vec::new(),
             has_gaps: false,
             is_watching: false,
+            read_only: ReadOnlyPaths::default(),
         })
     }
 
@@ -96,6 +98,7 @@ impl WriteTally {
 
     /// Takes note of a call before it runs. Gives the path when it opens a file of the project for writing.
     pub(super) fn expect(&mut self, write: &AnnouncedWrite) -> Option<PathBuf> {
+        self.read_only.note(write);
         match write {
             AnnouncedWrite::Open { path, flags } => return self.expect_open(path, *flags),
             AnnouncedWrite::Alter(path) => {

@@ -42,7 +42,7 @@ fn with_origin(project: Project) -> Project {
     project
 }
 
-/// As auto mode runs it.
+/// Runs a script on a copy of Git's directory, which auto mode could also try without a question.
 #[track_caller]
 fn inside(project: &Project, script: &str) -> ToolOutcome {
     let (call, prepared) = project
@@ -56,7 +56,7 @@ fn inside(project: &Project, script: &str) -> ToolOutcome {
         (&[Need::Git][..], true),
         "{script}"
     );
-    project.run_prepared(&call, prepared.unasked())
+    project.run_prepared(&call, prepared)
 }
 
 fn notes(project: &Project, script: &str) -> String {

@@ -25,6 +25,10 @@ pub(in crate::executor) struct TurnMemory {
     pub(in crate::executor) guest: Option<super::super::guest_work::GuestCall>,
     pub(in crate::executor) session: Option<SessionRecord>,
     pub(in crate::executor) is_free_request: bool,
+    /// True in a turn that restores the files of an earlier turn.
+    pub(in crate::executor) is_undo: bool,
+    /// Why auto mode could not run a command unasked, by the command's words.
+    pub(in crate::executor) objections: BTreeMap<Vec<String>, Vec<String>>,
     /// For hooks.
     pub(in crate::executor) session_id: String,
     /// The notices about hooks so far; each is given once.
