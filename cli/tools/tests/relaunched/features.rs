@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use aiex_contract::Need;
+use aiex_policy::EntryOutcome;
 use aiex_tools::{Attendance, Grant, Policy, Restrictions, ToolStatus, sandbox::Tier};
 use serde_json::json;
 
@@ -48,13 +49,10 @@ fn on_every_tier(test: fn(&Project)) {
             grants,
             ..Policy::default()
         };
-        assert!(
-            policy
-                .deny_list
-                .add("Read(config/key.txt)", "settings", |path| vec![
-                    path.to_owned()
-                ])
-        );
+        let added = policy
+            .deny_list
+            .add("Read(config/key.txt)", "settings", None);
+        assert_eq!(added, EntryOutcome::Obeyed);
         let project = Project::with_policy(policy).in_session();
         project.put(".gitignore", ".env\nconfig/key.txt\n/_build/\n");
         git(
