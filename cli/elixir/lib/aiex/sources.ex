@@ -73,7 +73,7 @@ defmodule Aiex.Sources do
     case File.read(file) do
       {:ok, text} ->
         # The key may be quoted or follow a byte-order mark, and UTF-16 has a zero byte beside each letter.
-        if String.replace(text, <<0>>, "") =~ ~r/^[^#\w\n]*exclude["']?\s*=/m do
+        if String.replace(text, <<0>>, "") =~ ~r/^[^#a-z_\n]*exclude["']?\s*=/m do
           message = "#{file} sets `exclude`, which needs the program aiex; nothing was sent"
 
           {:error,

@@ -91,7 +91,8 @@ defmodule Aiex.OutdatedDatabases do
     listing = "SELECT datname::text FROM pg_database WHERE datname ~ $1"
 
     with true <- can_ask?(repo), {:ok, rows} <- ask(config, listing, [family]) do
-      for [name] <- rows, do: repo.__adapter__().storage_down(Keyword.put(config, :database, name))
+      for [name] <- rows,
+          do: repo.__adapter__().storage_down(Keyword.put(config, :database, name))
     end
   end
 
