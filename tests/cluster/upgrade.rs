@@ -2,6 +2,7 @@
 
 mod checkout;
 mod files;
+mod hook;
 mod programs;
 mod team_data;
 

@@ -46,7 +46,16 @@ fn its_differences_and_test_map_open_whole() -> Result<()> {
 
 #[test]
 fn checkpoints_and_test_map_of_0_4_0_open_whole() -> Result<()> {
-    let released = Path::new(RELEASED).join("0.4.0");
+    read_released("0.4.0")
+}
+
+#[test]
+fn checkpoints_and_test_map_of_0_5_0_open_whole() -> Result<()> {
+    read_released("0.5.0")
+}
+
+fn read_released(version: &str) -> Result<()> {
+    let released = Path::new(RELEASED).join(version);
     let home = tempfile::tempdir()?;
     let project = mix_project(home.path(), "shop")?;
     let node = Node::start(home.path(), None)?;

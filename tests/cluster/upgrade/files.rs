@@ -112,9 +112,16 @@ fn continue_longest_session(estate: &Estate, then: &Inventory) -> Result<()> {
 }
 
 fn read_increments(folder: &Path, key: &Path, token: &str, then: &Inventory) -> Result<()> {
+    // The file is named, because a folder is refused on a machine whose date is earlier than that of these backups.
+    let files = std::fs::read_dir(folder)?.flatten().map(|it| it.path());
+    let increment = files
+        .filter(|file| file.extension().is_some_and(|it| it == "increment"))
+        .max()
+        .context("the folder has no increment")?;
+
     let restored = Estate::start(
         &binary("aiex-node")?,
-        &restore_flags(folder, key),
+        &restore_flags(&increment, key),
         Some(token),
     )?;
     then.is_kept_in(&restored.inventory(&binary("aiex")?)?)?;
@@ -184,6 +191,11 @@ fn files_of_0_3_0_open_whole() -> Result<()> {
 #[test]
 fn files_of_0_4_0_open_whole() -> Result<()> {
     read_released("0.4.0")
+}
+
+#[test]
+fn files_of_0_5_0_open_whole() -> Result<()> {
+    read_released("0.5.0")
 }
 
 fn read_released(version: &str) -> Result<()> {
