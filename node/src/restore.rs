@@ -8,6 +8,7 @@ use aiex_coordinator::{Handle, Restore, holds_cluster};
 use aiex_journal::SessionStore;
 use aiex_security::{KEY_FILE_BYTES, MasterKey, MasterKeyStore};
 use anyhow::Context as _;
+use jiff::{SignedDuration, Timestamp};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -47,7 +48,7 @@ pub(crate) async fn prepare(
         };
         if !is_taken {
             return Ok(Some(Restore {
-                file: newest(file)?,
+                file: newest(file, Timestamp::now())?,
                 key,
                 scope_of: aiex_journal::scope_of,
             }));
@@ -74,7 +75,7 @@ pub(crate) async fn sort_out_blobs(store: &SessionStore, handle: &Handle) {
 }
 
 /// Returns a file as it is, and of a folder the last backup or increment that `aiex create backup` named by its time.
-fn newest(path: PathBuf) -> anyhow::Result<PathBuf> {
+fn newest(path: PathBuf, now: Timestamp) -> anyhow::Result<PathBuf> {
     if !path.is_dir() {
         return Ok(path);
     }
@@ -88,6 +89,19 @@ fn newest(path: PathBuf) -> anyhow::Result<PathBuf> {
             *newest = (order, name).max(std::mem::take(newest));
         }
     }
+
+    // A backup that was named by a clock far ahead would count as the newest, however many were taken after it.
+    let latest_credible = (now + SignedDuration::from_hours(1))
+        .strftime("%Y%m%dT%H%M%S")
+        .to_string();
+    for (order, name) in of_each_cluster.values() {
+        anyhow::ensure!(
+            *order <= latest_credible,
+            "{} is dated in the future, so its clock or this machine's is wrong, and the newest backup is not known; name the file to restore",
+            path.join(name).display()
+        );
+    }
+
     let newest = of_each_cluster.into_values().map(|(_, name)| name);
     let (newest, folder): (Vec<_>, _) = (newest.collect(), path.display());
     match &newest[..] {
@@ -141,10 +155,27 @@ fn keep_key(
 mod tests {
     use super::*;
 
+    fn now() -> Timestamp {
+        "2027-01-05T00:00:00Z".parse().unwrap()
+    }
+
+    #[test]
+    fn a_backup_from_the_future_is_not_taken_for_the_newest() {
+        let home = tempfile::tempdir().unwrap();
+        let misdated = "aiex-20310101T000000Z-ab.backup";
+        for name in [misdated, "aiex-20270104T000000Z-ab.backup"] {
+            std::fs::write(home.path().join(name), "").unwrap();
+        }
+
+        let refusal = newest(home.path().into(), now()).unwrap_err().to_string();
+
+        assert!(refusal.contains(misdated), "{refusal}");
+    }
+
     #[test]
     fn of_a_folder_the_newest_whole_backup_is_restored() {
         let home = tempfile::tempdir().unwrap();
-        assert!(newest(home.path().into()).is_err());
+        assert!(newest(home.path().into(), now()).is_err());
         let names = [
             "aiex-20270102T000000Z-ab.backup",
             "aiex-20270101T235959Z-ab.backup",
@@ -155,12 +186,12 @@ mod tests {
             std::fs::write(home.path().join(name), "").unwrap();
         }
         assert_eq!(
-            newest(home.path().into()).unwrap(),
+            newest(home.path().into(), now()).unwrap(),
             home.path().join(names[0])
         );
         std::fs::write(home.path().join("aiex-20270104T000000Z-cd.backup"), "").unwrap();
         assert!(
-            newest(home.path().into())
+            newest(home.path().into(), now())
                 .unwrap_err()
                 .to_string()
                 .contains(names[0])
@@ -179,7 +210,10 @@ mod tests {
             "aiex-20270102T000000Z-ab.000001-20270102T000040Z.increment",
         ] {
             std::fs::write(home.path().join(name), "").unwrap();
-            assert_eq!(newest(home.path().into()).unwrap(), home.path().join(name));
+            assert_eq!(
+                newest(home.path().into(), now()).unwrap(),
+                home.path().join(name)
+            );
         }
     }
 

@@ -43,6 +43,8 @@ impl Retention {
             entered: HashSet::new(),
             bytes: 0,
         };
+        let now_unix_ms = confirmed_time(oldest_first, now_unix_ms);
+
         let mut dropped = Vec::new();
         for (newer, checkpoint) in oldest_first.iter().rev().enumerate() {
             let fits = newer < self.count_max
@@ -64,6 +66,19 @@ impl Retention {
         }
         Ok((dropped, reachable.live))
     }
+}
+
+/// Returns the time from which ages are measured: one day after the newest checkpoint that is at least a day old.
+///
+/// In daily use, that is about now. After the clock has jumped ahead, it stays near the last checkpoint before the
+/// jump until the new time has held for a day. A clock that is wrong for a while therefore deletes nothing.
+fn confirmed_time(checkpoints: &[Checkpoint], now_unix_ms: i64) -> i64 {
+    checkpoints
+        .iter()
+        .map(|checkpoint| checkpoint.at_unix_ms.saturating_add(DAY_MS))
+        .filter(|day_after| *day_after <= now_unix_ms)
+        .max()
+        .unwrap_or(now_unix_ms)
 }
 
 struct ReachableObjects<'a> {

@@ -163,11 +163,10 @@ fn the_stat_cache_does_not_outlive_its_contents() {
 }
 
 #[test]
-fn age_count_and_size_each_remove_the_oldest_without_a_tag() {
+fn count_and_size_each_remove_the_oldest_without_a_tag() {
     let usual = Retention::default();
     for (retention, now, left) in [
         (usual, 0, &[1, 2, 3, 4, 5][..]),
-        (usual, LATER_MS, &[1, 5]),
         (
             Retention {
                 count_max: 3,
@@ -204,6 +203,34 @@ fn age_count_and_size_each_remove_the_oldest_without_a_tag() {
         store.restore(tagged.tree(), "").unwrap();
         assert!(project.read("a").unwrap().starts_with('1'));
     }
+}
+
+#[test]
+fn old_checkpoints_go_only_when_a_new_date_has_held_for_a_day() {
+    const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
+    let project = Project::new();
+    let create_at = |time| {
+        let mut store = project.at(time);
+        let begun = store.begin("", "", &BTreeSet::new()).unwrap();
+        project.write("a", &time.to_string());
+        store.finish(&begun, Evidence::default()).unwrap();
+    };
+    let left_at = |time| {
+        let store = project.at(time);
+        store.prune(Retention::default()).unwrap();
+        Vec::from_iter(store.list().unwrap().iter().map(|it| it.number))
+    };
+
+    create_at(0);
+    create_at(1);
+    project.at(1).tag(1, "first").unwrap();
+
+    let after_jump = 1_000 * DAY_MS;
+    create_at(after_jump);
+    create_at(after_jump + 1);
+
+    assert_eq!(left_at(after_jump + 1), [1, 2, 3, 4]);
+    assert_eq!(left_at(after_jump + DAY_MS), [1, 3, 4]);
 }
 
 #[test]

@@ -187,6 +187,13 @@ fn into_folder(invocation: &Invocation, path: &Path, args: &CreateBackup) -> Res
     if let (Some(days), false) = (args.keep_days, taken.end.incremental) {
         folder.prune(days.into(), &taken.file)?;
     }
+    if !taken.end.incremental
+        && let Some(name) = folder.backup_from_the_future()?
+    {
+        invocation.output.note(&format!(
+            "{name} is dated in the future, so a restore cannot tell which backup is the newest; correct this machine's clock, or move that file and its increments out of the folder"
+        ));
+    }
     if args.incremental && taken.end.cursor.is_empty() {
         let note = "this is a full backup: incremental backups need feature level 4 (aiex set cluster --feature-level)";
         invocation.output.note(note);

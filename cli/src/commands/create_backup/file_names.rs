@@ -4,6 +4,7 @@
 //! own time second. A restore finds a chain by these names.
 
 use crate::commands::new_file::TIMESTAMP;
+use jiff::SignedDuration;
 use jiff::civil::DateTime;
 use std::collections::BTreeSet;
 
@@ -58,6 +59,13 @@ impl BackupName {
         self.increment.map_or(0, |(number, _)| number)
     }
 
+    /// Returns true if its name has a time that lies more than an hour after `now`.
+    pub(super) fn is_from_the_future(&self, now: DateTime) -> bool {
+        let begun = self.increment.map_or(self.whole, |(_, begun)| begun);
+
+        begun.duration_since(now) > SignedDuration::from_hours(1)
+    }
+
     /// Names the increment after it, which never looks older, whatever the clock did.
     pub(super) fn next(&self, begun: DateTime) -> Self {
         let before = self.increment.map_or(self.whole, |(_, begun)| begun);
@@ -75,7 +83,10 @@ pub(super) fn expired(
     mut names: Vec<BackupName>,
     days: usize,
     spared: &[BackupName],
+    now: DateTime,
 ) -> Vec<BackupName> {
+    // A backup that a wrong clock dated in the future stays, and does not take the place of a recent one.
+    names.retain(|name| !BackupName::of_whole(name.whole).is_from_the_future(now));
     names.sort_unstable();
     let wholes = names.iter().filter(|name| name.increment.is_none());
     let wholes: Vec<_> = wholes.map(|name| name.whole).collect();
@@ -110,9 +121,19 @@ mod tests {
             "01T01", "02T01", "02T02", "20T01", "20T02", "20T03", "20T04", "20T05",
         ];
         assert_eq!(
-            expired(times.map(whole).into(), 2, &[]),
+            expired(times.map(whole).into(), 2, &[], whole("21T00").whole),
             ["20T02", "02T02", "01T01"].map(whole)
         );
+    }
+
+    #[test]
+    fn backups_from_the_future_displace_no_others() {
+        let times = ["01T01", "02T01", "03T01", "04T01", "20T01", "21T01"];
+        let now = whole("04T01").whole;
+
+        let gone = expired(times.map(whole).into(), 1, &[], now);
+
+        assert_eq!(gone, [whole("01T01")]);
     }
 
     #[test]
@@ -122,7 +143,7 @@ mod tests {
             [whole(time), first, first.next(whole("01T01").whole)]
         };
         let names = ["01T01", "02T01", "03T01", "04T01", "05T01"].map(chain);
-        let mut gone = expired(names.concat(), 1, &[names[0][2]]);
+        let mut gone = expired(names.concat(), 1, &[names[0][2]], whole("21T00").whole);
         gone.reverse();
         assert_eq!(gone, names[1]);
     }

@@ -6,6 +6,7 @@ use crate::commands::new_file;
 use crate::error::Error;
 use aiex_proto::code::ErrorCode;
 use bytes::Bytes;
+use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use std::collections::BTreeSet;
@@ -30,8 +31,12 @@ pub(super) struct ChainEnd {
 impl ChainEnd {
     /// Returns true if its whole backup began today, in UTC.
     pub(super) fn is_of_today(&self) -> bool {
-        self.last.whole.date() == TimeZone::UTC.to_datetime(Timestamp::now()).date()
+        self.last.whole.date() == now().date()
     }
+}
+
+fn now() -> DateTime {
+    TimeZone::UTC.to_datetime(Timestamp::now())
 }
 
 impl BackupFolder {
@@ -113,11 +118,19 @@ impl BackupFolder {
         let newest = newest.and_then(|name| BackupName::parse(name, &self.cluster));
         let continued = self.noted_chain().map(|chain| chain.last);
         let spared: Vec<_> = newest.into_iter().chain(continued).collect();
-        for old in expired(self.names()?, days, &spared) {
+        for old in expired(self.names()?, days, &spared, now()) {
             let old = self.path.join(old.text(&self.cluster));
             fs::remove_file(&old).map_err(|error| Error::file("remove", &old, &error))?;
         }
         Ok(())
+    }
+
+    /// Returns a backup whose date has not come yet. The clock that named it was wrong, or this machine's is.
+    pub(super) fn backup_from_the_future(&self) -> Result<Option<String>, Error> {
+        let (names, now) = (self.names()?, now());
+        let misdated = names.iter().find(|name| name.is_from_the_future(now));
+
+        Ok(misdated.map(|name| name.text(&self.cluster)))
     }
 
     /// Has the name of the chain's last file in one line, and then its cursor.
