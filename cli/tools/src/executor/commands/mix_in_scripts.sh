@@ -40,6 +40,7 @@ case $aiex_next in option | script | other)
   ;;
 esac
 
+# shellcheck disable=SC2153 # the sandbox sets this variable
 case " $AIEX_TEST_TASKS " in *" $aiex_task "*) : "${MIX_ENV:=test}" ;; esac
 case ${MIX_ENV:=dev} in
   dev) MIX_BUILD_PATH=$AIEX_BUILD_DEV ;;
