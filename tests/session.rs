@@ -39,6 +39,7 @@ mod similar_code;
 mod subtasks;
 mod team_rules;
 mod ten_steps;
+mod test_identity;
 mod time_travel;
 mod tmux;
 mod tutorial;

@@ -2,6 +2,7 @@
 
 mod chance;
 mod crashes;
+mod old_failures;
 mod suite_run;
 #[cfg(test)]
 mod tests;
@@ -14,7 +15,7 @@ use crate::{
     VerdictPurpose, is_same_failure, is_source_error,
     obstacles::Blocked,
     project_vm::VmStatus,
-    tally::{TalliedTest, files_of, labels, new_failures, unmatched},
+    tally::{TalliedTest, files_of, labels, unmatched},
     telling_line,
 };
 pub use crashes::too_few_pass;
@@ -167,7 +168,7 @@ impl Inquiry<'_> {
             .filter(|test| !is_explained(test))
             .cloned()
             .partition(|test| {
-                obstacle.is_none() && self.must_pass(test.file.as_deref().unwrap_or_default())
+                obstacle.is_none() && self.must_pass(test.id.file.as_deref().unwrap_or_default())
             });
         self.drop_slowed(&mut required, done)?;
         if required.is_empty() {
@@ -221,12 +222,17 @@ impl Inquiry<'_> {
             return false;
         };
         let is_added = |test: &TalliedTest| {
-            test.file
+            test.id
+                .file
                 .as_ref()
                 .is_some_and(|file| self.changed.contains(file))
                 && before.as_ref().is_none_or(|run| {
                     run.status.goes_on()
-                        && run.tally.0.iter().all(|old| old.title() != test.title())
+                        && run
+                            .tally
+                            .0
+                            .iter()
+                            .all(|old| old.id.title() != test.id.title())
                 })
         };
         self.purpose != VerdictPurpose::Refactoring
@@ -299,19 +305,10 @@ impl Inquiry<'_> {
     }
 
     fn absent_from(&self, before: Option<&SuiteRun>, failures: &[TalliedTest]) -> Vec<TalliedTest> {
-        let before = before.map(|run| run.tally.failures()).unwrap_or_default();
-        if self.purpose == VerdictPurpose::Refactoring {
-            return new_failures(&before, failures);
+        match before {
+            Some(run) => self.failures_absent_from(&run.tally, failures),
+            None => failures.to_vec(),
         }
-        let is_changed = |test: &TalliedTest| {
-            test.file
-                .as_ref()
-                .is_some_and(|file| self.changed.contains(file))
-        };
-        unmatched(&before, failures, |old, test| {
-            old.fails_like(test)
-                || old.fails_like_renamed(test, is_changed(old) && is_changed(test))
-        })
     }
 
     /// A run in which no test failed, and that failed all the same.
@@ -391,7 +388,7 @@ impl Inquiry<'_> {
         };
         let failures = self.run.tally.failures();
         let has_repeated = |run: &SuiteRun| {
-            rerun.tree.is_none() && new_failures(&run.tally.failures(), &failures).is_empty()
+            rerun.tree.is_none() && failures.iter().all(|test| run.tally.has_failed(&test.id))
         };
         if run
             .as_ref()

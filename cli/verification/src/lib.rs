@@ -22,6 +22,7 @@ pub mod suite_request;
 mod syntax_check_trait;
 pub mod tally;
 pub mod test_changes;
+pub mod test_id;
 pub mod test_map;
 pub mod warnings;
 

@@ -12,8 +12,8 @@ const REPORT_TIME_MAX: Duration = Duration::from_secs(10);
 pub struct SuiteRequest {
     /// Of the files that Mix would run, only these do; empty for all.
     pub files: Vec<String>,
-    /// Of their tests, only those with these names run; empty for all.
-    pub tests: Vec<String>,
+    /// The names of tests that need not run. They are excluded in addition to what the project excludes.
+    pub excluded_tests: Vec<String>,
     /// For `mix test`, as they are.
     pub arguments: Vec<String>,
     /// Unless the project or an argument sets another.
@@ -44,7 +44,11 @@ impl SuiteRequest {
                 .map(|word| format!("{ARGUMENT}{word}")),
         );
         fields.extend(self.files.iter().map(|path| format!("{FILE}{path}")));
-        fields.extend(self.tests.iter().map(|name| format!("test {name}")));
+        fields.extend(
+            self.excluded_tests
+                .iter()
+                .map(|name| format!("exclude {name}")),
+        );
         fields.extend(self.seed.map(|seed| format!("seed {seed}")));
         fields.extend(
             self.partition

@@ -4,17 +4,54 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
+use crate::test_id::TestId;
+
+/// One line of `project_vm/result_lines.exs`. Lines with other events say nothing about a result.
+#[derive(Deserialize)]
+#[serde(tag = "event", rename_all = "snake_case")]
+enum ResultLine {
+    Test(TalliedTest),
+    Module(ModuleFailure),
+}
+
+/// A failure of a module's `setup_all`, or of an `on_exit` that it registered. It follows the lines of the module's tests.
+#[derive(Deserialize)]
+struct ModuleFailure {
+    module: String,
+    parameters: Option<String>,
+    message: String,
+}
+
+/// How a test ended.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum TestState {
+    Passed,
+    Skipped,
+    Excluded,
+    /// The test did not run, because its module's `setup_all` failed.
+    Invalid,
+    /// A state that we do not know is a failure, too.
+    #[default]
+    #[serde(other)]
+    Failed,
+}
+
 /// One finished test.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct TalliedTest {
-    event: String,
-    /// With its kind in front: `test adds`, `doctest Cart.sum/1 (1)`.
-    pub name: String,
-    state: String,
+    #[serde(flatten)]
+    pub id: TestId,
+    state: TestState,
     pub message: Option<String>,
-    pub file: Option<String>,
-    line: u32,
+    /// The message of its module's failure. Such a failure counts against each test that ran, as it does in ExUnit.
+    #[serde(skip)]
+    module_failure: Option<String>,
+    /// Another module of its file has a test with the same name.
+    #[serde(skip)]
+    has_namesake: bool,
+    pub(crate) line: u32,
     pub time_us: u64,
     #[serde(rename = "async")]
     pub(crate) is_async: bool,
@@ -27,11 +64,67 @@ pub struct Tally(pub Vec<TalliedTest>);
 
 impl Tally {
     pub fn read(lines: &str) -> Self {
-        // a line cut by a dying VM is no event
-        let events = lines
-            .lines()
-            .filter_map(|line| serde_json::from_str::<TalliedTest>(line).ok());
-        Self(events.filter(|it| it.event == "test").collect())
+        let mut tally = Self::default();
+
+        // A dying VM may leave half a line, which is no event.
+        for line in lines.lines().flat_map(serde_json::from_str) {
+            match line {
+                ResultLine::Test(test) => tally.0.push(test),
+                ResultLine::Module(failure) => tally.add_module_failure(&failure),
+            }
+        }
+
+        tally.mark_namesakes();
+        tally
+    }
+
+    fn add_module_failure(&mut self, failure: &ModuleFailure) {
+        let tests = self.0.iter_mut().filter(|test| {
+            test.id.module == failure.module
+                && test.id.parameters == failure.parameters
+                && !test.is_skipped()
+        });
+
+        for test in tests {
+            test.module_failure = Some(failure.message.clone());
+            if test.has_passed() {
+                test.state = TestState::Failed;
+                test.message = Some(failure.message.clone());
+            }
+        }
+    }
+
+    fn mark_namesakes(&mut self) {
+        let mut modules_by_name: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
+        for TalliedTest { id, .. } in &self.0 {
+            let modules = modules_by_name.entry((&id.file, &id.name)).or_default();
+            modules.insert(&id.module);
+        }
+
+        let has_namesake =
+            |test: &TalliedTest| modules_by_name[&(&test.id.file, &test.id.name)].len() > 1;
+        let marks = Vec::from_iter(self.0.iter().map(has_namesake));
+        for (test, mark) in self.0.iter_mut().zip(marks) {
+            test.has_namesake = mark;
+        }
+    }
+
+    /// Returns true if the run has this test, whatever its result. The test may be from another version of the project.
+    pub(crate) fn has(&self, id: &TestId) -> bool {
+        let mut tests = self.0.iter();
+        tests.any(|test| test.id.is_same_across_versions(id))
+    }
+
+    /// Returns true if this test passed. The test must be from the same version of the project.
+    pub fn has_passed(&self, id: &TestId) -> bool {
+        let mut tests = self.0.iter();
+        tests.any(|test| test.id == *id && test.has_passed())
+    }
+
+    /// Returns true if this test failed. The test must be from the same version of the project.
+    pub(crate) fn has_failed(&self, id: &TestId) -> bool {
+        let mut tests = self.0.iter();
+        tests.any(|test| test.id == *id && test.has_failed())
     }
 
     pub fn failures(&self) -> Vec<TalliedTest> {
@@ -57,7 +150,7 @@ impl Tally {
         let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
         let is_left_out = |it: &&TalliedTest| it.is_skipped();
         for test in self.0.iter().filter(|it| !is_left_out(it)) {
-            *kinds.entry(test.kind()).or_default() += 1;
+            *kinds.entry(test.id.kind()).or_default() += 1;
         }
         let mut parts: Vec<String> = kinds
             .iter()
@@ -75,78 +168,102 @@ impl TalliedTest {
     /// As far as the test map knows it.
     pub fn skipped(file: &str, name: &str) -> Self {
         Self {
-            file: Some(file.to_owned()),
-            name: name.to_owned(),
-            state: "skipped".to_owned(),
+            id: TestId {
+                file: Some(file.to_owned()),
+                name: name.to_owned(),
+                ..TestId::default()
+            },
+            state: TestState::Skipped,
             ..Self::default()
         }
     }
 
     pub(crate) fn without_failure(&self) -> Self {
         let state = if self.has_failed() {
-            "passed"
+            TestState::Passed
         } else {
-            &self.state
+            self.state
         };
         Self {
-            state: state.to_owned(),
+            state,
             ..self.clone()
         }
     }
 
     fn is_skipped(&self) -> bool {
-        self.state == "skipped" || self.state == "excluded"
+        matches!(self.state, TestState::Skipped | TestState::Excluded)
     }
 
     pub fn is_in(&self, files: &[String]) -> bool {
-        self.file.as_ref().is_some_and(|file| files.contains(file))
+        self.id
+            .file
+            .as_ref()
+            .is_some_and(|file| files.contains(file))
     }
 
     pub fn has_failed(&self) -> bool {
-        self.state == "failed" || self.state == "invalid"
+        matches!(self.state, TestState::Failed | TestState::Invalid)
     }
 
-    /// Its `setup_all` failed.
-    pub fn is_invalid(&self) -> bool {
-        self.state == "invalid"
+    /// Returns true if its module's `setup_all` failed, or the cleanup after it.
+    pub fn is_in_failed_module(&self) -> bool {
+        self.state == TestState::Invalid || self.module_failure.is_some()
     }
 
     pub fn has_passed(&self) -> bool {
-        self.state == "passed"
+        self.state == TestState::Passed
     }
 
-    /// As [`aiex_contract::TestStandings`] has it.
+    /// Returns the name, followed by as much as is needed to tell the test from the others of its file.
+    pub fn unique_name(&self) -> String {
+        let mut name = self.id.name.clone();
+        if self.has_namesake {
+            name.extend([" (", &self.id.module, ")"]);
+        }
+        if let Some(parameters) = &self.id.parameters {
+            name.extend([" with ", parameters]);
+        }
+        name
+    }
+
+    /// Returns the file and the unique name, as [`aiex_contract::TestStandings`] lists a test.
     pub fn label(&self) -> String {
-        format!("{}: {}", self.file.as_deref().unwrap_or("?"), self.name)
+        format!("{}: {}", self.file_name(), self.unique_name())
+    }
+
+    /// Returns the file and the plain name. One grant to skip a test covers all its modules and parameters.
+    pub(crate) fn label_in_grants(&self) -> String {
+        format!("{}: {}", self.file_name(), self.id.name)
+    }
+
+    fn file_name(&self) -> &str {
+        self.id.file.as_deref().unwrap_or("?")
     }
 
     pub fn is_same_test(&self, other: &Self) -> bool {
-        self.file == other.file && self.title() == other.title()
-    }
-
-    /// Doctests are numbered through their module, so a new one renames those after it.
-    pub(crate) fn title(&self) -> &str {
-        let numbered = self
-            .name
-            .starts_with("doctest ")
-            .then(|| self.name.rsplit_once(" ("))
-            .flatten();
-        numbered.map_or(&self.name, |(title, _)| title)
+        self.id.is_same_across_versions(&other.id)
     }
 
     /// The same test, with the same exception or at the same assertion.
     pub fn fails_like(&self, other: &Self) -> bool {
-        self.is_same_test(other) && self.cause() == other.cause()
+        self.is_same_test(other) && self.has_same_cause(other)
     }
 
-    /// The same failure after a rename of the test's file, or of a name in its title and assertion. A doctest has those
-    /// names also when its file is not changed.
-    pub fn fails_like_renamed(&self, other: &Self, are_files_changed: bool) -> bool {
-        let has_same_title = self.name.rsplit('/').next() == other.name.rsplit('/').next();
-        let has_same_values = self.values().next().is_some() && self.values().eq(other.values());
-        let may_be_renamed =
-            are_files_changed || self.kind() == "doctest" && self.file == other.file;
-        may_be_renamed && has_same_title && (has_same_values || self.cause() == other.cause())
+    /// Returns true if both fail with the same exception or at the same assertion, and so do their modules.
+    pub(crate) fn has_same_cause(&self, other: &Self) -> bool {
+        self.message.as_deref().map(cause) == other.message.as_deref().map(cause)
+            && self.has_same_module_failure(other)
+    }
+
+    /// Returns true if both fail at an assertion with the same values, however the assertion is written.
+    pub(crate) fn has_same_values(&self, other: &Self) -> bool {
+        self.values().next().is_some()
+            && self.values().eq(other.values())
+            && self.has_same_module_failure(other)
+    }
+
+    fn has_same_module_failure(&self, other: &Self) -> bool {
+        self.module_failure.as_deref().map(cause) == other.module_failure.as_deref().map(cause)
     }
 
     fn values(&self) -> impl Iterator<Item = &str> {
@@ -162,38 +279,21 @@ impl TalliedTest {
         })
     }
 
-    fn cause(&self) -> Option<&str> {
-        let mut lines = self.message.as_deref()?.lines().map(str::trim);
-        lines.find_map(|line| {
-            line.strip_prefix("code:")
-                .or_else(|| line.strip_prefix("** (")?.split([')', ' ']).next())
-        })
-    }
-
-    fn kind(&self) -> &str {
-        self.name.split(' ').next().unwrap_or_default()
-    }
-
     /// It raised or exited, and did not get as far as a wrong value.
     pub fn has_crashed(&self) -> bool {
         self.message.as_deref().is_none_or(|it| it.contains("** ("))
     }
-
-    /// A refactoring may have renamed the test's module, its file, or what its title or a doctest is about.
-    fn is_like(&self, other: &Self) -> bool {
-        let is_doctest = self.kind() == "doctest" && other.kind() == "doctest";
-        let is_same_place = (&self.file, self.line) == (&other.file, other.line);
-        let words = |it: &Self| it.name.rsplit('/').next().map(str::to_owned);
-        self.name == other.name || is_doctest || (is_same_place && words(self) == words(other))
-    }
 }
 
-/// The failures that have no counterpart among the old ones, one for one.
-pub fn new_failures(old: &[TalliedTest], now: &[TalliedTest]) -> Vec<TalliedTest> {
-    unmatched(old, now, TalliedTest::is_like)
+/// Returns the assertion or the name of the exception in one of ExUnit's messages.
+fn cause(message: &str) -> Option<&str> {
+    message.lines().map(str::trim).find_map(|line| {
+        line.strip_prefix("code:")
+            .or_else(|| line.strip_prefix("** (")?.split([')', ' ']).next())
+    })
 }
 
-/// The same by another likeness.
+/// Returns the tests of `now` that have no counterpart in `old`. Each old test is the counterpart of at most one.
 pub fn unmatched(
     old: &[TalliedTest],
     now: &[TalliedTest],
@@ -208,7 +308,7 @@ pub fn unmatched(
 }
 
 pub fn files_of(tests: &[TalliedTest]) -> Vec<String> {
-    let files = BTreeSet::from_iter(tests.iter().filter_map(|test| test.file.clone()));
+    let files = BTreeSet::from_iter(tests.iter().filter_map(|test| test.id.file.clone()));
     files.into_iter().collect()
 }
 
@@ -255,18 +355,39 @@ mod tests {
     }
 
     #[test]
-    fn failures_are_the_old_ones_under_any_new_name() {
-        let failed = |names: &[&str]| {
-            tally(&Vec::from_iter(names.iter().map(|it| (*it, "failed")))).failures()
-        };
-        let old = failed(&["test sum/1 adds", "doctest Cart.a/1 (1)"]);
-        for (now, new) in [
-            (&["test sum/1 adds"][..], 0),
-            (&["test total/1 adds", "doctest Cart.b/1 (1)"], 0),
-            (&["doctest Cart.a/1 (1)", "doctest Cart.b/1 (2)"], 1),
-            (&["test takes"], 1),
-        ] {
-            assert_eq!(new_failures(&old, &failed(now)).len(), new, "{now:?}");
-        }
+    fn an_unknown_state_is_a_failure() {
+        assert_eq!(tally(&[("test a", "postponed")]).failures().len(), 1);
+    }
+
+    #[test]
+    fn labels_tell_modules_and_parameters_apart() {
+        let lines = r#"
+            {"event":"test","file":"a","module":"A","name":"test x","state":"passed"}
+            {"event":"test","file":"a","module":"B","name":"test x","state":"passed"}
+            {"event":"test","file":"a","module":"B","name":"test y","state":"passed"}
+            {"event":"test","file":"b","module":"C","name":"test x","state":"passed","parameters":"%{n: 1}"}
+        "#;
+
+        assert_eq!(
+            labels(&Tally::read(lines).0),
+            [
+                "a: test x (A)",
+                "a: test x (B)",
+                "a: test y",
+                "b: test x with %{n: 1}"
+            ]
+        );
+    }
+
+    #[test]
+    fn a_failed_cleanup_fails_the_tests_that_ran_with_its_parameters() {
+        let lines = r#"
+            {"event":"test","file":"a","module":"A","name":"test x","state":"passed","parameters":"1"}
+            {"event":"test","file":"a","module":"A","name":"test y","state":"skipped","parameters":"1"}
+            {"event":"test","file":"a","module":"A","name":"test x","state":"passed","parameters":"2"}
+            {"event":"module","module":"A","parameters":"1","message":"** (RuntimeError) busy"}
+        "#;
+
+        assert_eq!(labels(&Tally::read(lines).failures()), ["a: test x with 1"]);
     }
 }

@@ -96,7 +96,7 @@ impl TestRuns {
         let files = tests
             .iter()
             .chain(earlier_places)
-            .filter_map(|test| test.file.clone());
+            .filter_map(|test| test.id.file.clone());
         Vec::from_iter(std::collections::BTreeSet::from_iter(
             files.chain(self.unloaded.clone()),
         ))
@@ -125,10 +125,21 @@ impl TestRuns {
         )
     }
 
-    /// Also after a move from one edited file to another.
+    /// Returns true for the same test, also after its module was renamed or it moved from one edited file to another.
     fn is_same(&self, old: &TalliedTest, new: &TalliedTest) -> bool {
-        old.title() == new.title()
-            && (old.file == new.file || old.is_in(&self.edited) && new.is_in(&self.edited))
+        if old.id.title() != new.id.title() {
+            return false;
+        }
+        if old.is_same_test(new) {
+            return true;
+        }
+
+        let may_have_moved =
+            old.id.file == new.id.file || old.is_in(&self.edited) && new.is_in(&self.edited);
+        let has_existed =
+            |test: &TalliedTest| self.base.has(&test.id) || self.old_tests.has(&test.id);
+
+        may_have_moved && !self.now.has(&old.id) && !has_existed(new)
     }
 
     pub fn compared(&self) -> TestChanges {
@@ -172,8 +183,11 @@ impl TestRuns {
                     .chain(&self.now.0)
                     .any(|other| self.is_same(test, other))
         };
+        let mut silenced_labels = Vec::from_iter(silenced.iter().map(TalliedTest::label_in_grants));
+        silenced_labels.sort();
+
         TestChanges {
-            silenced: crate::tally::labels(&silenced),
+            silenced: silenced_labels,
             broken: failures.iter().map(|test| self.broken(test)).collect(),
             not_compared: passed
                 .into_iter()
@@ -238,11 +252,7 @@ pub fn timeout_without_change(added: &[TalliedTest]) -> Option<Duration> {
 
 /// The note on new tests, from their run on the old code.
 pub fn without_change(added: &[TalliedTest], ran: &Tally) -> Option<String> {
-    let has_passed = |test: &TalliedTest| {
-        ran.0
-            .iter()
-            .any(|other| other.has_passed() && other.label() == test.label())
-    };
+    let has_passed = |test: &TalliedTest| ran.has_passed(&test.id);
     let first = added.first().filter(|_| added.iter().all(has_passed))?;
     Some(match added.len() {
         1 => format!(

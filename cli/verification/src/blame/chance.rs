@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Decided, Inquiry, Rerun, Reruns};
-use crate::tally::{TalliedTest, counted, files_of, new_failures};
+use crate::tally::{TalliedTest, counted, files_of};
 
 /// So few red files take less time than the start of another VM.
 const RERUN_TOGETHER_MAX: usize = 2;
@@ -33,7 +33,7 @@ impl Inquiry<'_> {
         Ok(Some(format!(
             "{} {how} ({})",
             counted(new.len(), "test"),
-            new[0].name
+            new[0].unique_name()
         )))
     }
 
@@ -49,7 +49,7 @@ impl Inquiry<'_> {
                 .tally
                 .0
                 .iter()
-                .filter(|test| test.file.as_ref() == Some(file));
+                .filter(|test| test.id.file.as_ref() == Some(file));
             tests.map(|test| test.time_us).sum::<u64>()
         });
         files.truncate(1);
@@ -81,15 +81,10 @@ impl Inquiry<'_> {
             done,
         )?;
         Ok(again.is_some_and(|run| {
-            let has_passed = |test: &TalliedTest| {
-                run.tally
-                    .0
-                    .iter()
-                    .any(|other| other.has_passed() && other.label() == test.label())
-            };
             run.status.goes_on()
-                && tests.iter().all(has_passed)
-                && new_failures(&run.tally.failures(), tests).len() == tests.len()
+                && tests
+                    .iter()
+                    .all(|test| run.tally.has_passed(&test.id) && !run.tally.has_failed(&test.id))
         }))
     }
 
@@ -101,7 +96,7 @@ impl Inquiry<'_> {
             .rposition(|test| test.is_async || failures.contains(test))
             .map_or(0, |at| at + 1);
         let mut unseen = BTreeSet::from_iter(self.files);
-        let files = ran[..end].iter().filter_map(|test| test.file.clone());
+        let files = ran[..end].iter().filter_map(|test| test.id.file.clone());
         files.filter(|file| unseen.remove(file)).collect()
     }
 }

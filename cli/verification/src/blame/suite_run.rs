@@ -27,7 +27,7 @@ impl SuiteRun {
             self.tally
                 .0
                 .iter()
-                .any(|test| test.file.as_ref() == Some(file))
+                .any(|test| test.id.file.as_ref() == Some(file))
         };
         files
             .iter()

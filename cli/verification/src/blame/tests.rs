@@ -172,3 +172,132 @@ fn files_that_passed_earlier_count_against_crashes() {
         [true, false]
     );
 }
+
+/// Each test is `MODULE|NAME|PARAMETERS|RESULT`, and all are in the edited file `a`. A result is `ok`, the assertion that
+/// failed, or `cleanup` for a test that passed in a module whose cleanup failed.
+fn tally_of(tests: &[&str]) -> Tally {
+    let mut lines = String::new();
+    for test in tests {
+        let [module, name, parameters, result] = Vec::from_iter(test.split('|'))[..] else {
+            panic!("{test}");
+        };
+        let parameters = (!parameters.is_empty()).then_some(parameters);
+        let (assertion, has_failed_cleanup) = match result.strip_suffix("cleanup") {
+            Some(assertion) => (assertion, true),
+            None => (result, false),
+        };
+        let state = if ["", "ok"].contains(&assertion) {
+            "passed"
+        } else {
+            "failed"
+        };
+
+        let line = json!({"event": "test", "file": "a", "module": module, "name": name, "parameters": parameters, "state": state, "message": format!("code: {assertion}")});
+        lines.extend([line.to_string(), "\n".to_owned()]);
+        if has_failed_cleanup {
+            let line = json!({"event": "module", "module": module, "parameters": parameters, "message": "** (RuntimeError) busy"});
+            lines.extend([line.to_string(), "\n".to_owned()]);
+        }
+    }
+
+    Tally::read(&lines)
+}
+
+fn count_new_failures(purpose: VerdictPurpose, before: &[&str], now: &[&str]) -> usize {
+    let run = SuiteRun {
+        tally: tally_of(now),
+        ..run("")
+    };
+    let inquiry = Inquiry {
+        purpose,
+        run: &run,
+        files: &[],
+        arguments: &[],
+        trees: 1,
+        sides: 0,
+        is_base_whole: true,
+        changed: &BTreeSet::from(["a".to_owned()]),
+        required: &BTreeSet::new(),
+        obstacle: None,
+        is_warm: false,
+        failed_warm: &[],
+        limit: Duration::MAX,
+    };
+
+    inquiry
+        .failures_absent_from(&tally_of(before), &run.tally.failures())
+        .len()
+}
+
+#[test]
+fn repairing_one_test_does_not_excuse_breaking_a_similar_one() {
+    for [one, other] in [
+        ["A|test paid?/1 accepts|", "A|test sent?/1 accepts|"],
+        ["A|test x|%{n: 1}", "A|test x|%{n: 2}"],
+        ["A|test x|", "B|test x|"],
+        ["A|doctest A.a/1 (1)|", "A|doctest A.b/1 (1)|"],
+    ] {
+        let before = [&*format!("{one}|red"), &*format!("{other}|ok")];
+        let now = [&*format!("{one}|ok"), &*format!("{other}|red")];
+
+        for purpose in [VerdictPurpose::LastCheck, VerdictPurpose::Refactoring] {
+            assert_eq!(count_new_failures(purpose, &before, &now), 1, "{now:?}");
+            assert_eq!(
+                count_new_failures(purpose, &before, &before),
+                0,
+                "{before:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_failure_stays_old_only_through_a_real_rename() {
+    for (before, now, expected) in [
+        (
+            &["A|test sum/1 adds||red"][..],
+            &["A|test total/1 adds||red"][..],
+            0,
+        ),
+        (&["A|test x||red"], &["B|test x||red"], 0),
+        (
+            &["A|doctest A.a/1 (1)||red"],
+            &["A|doctest A.a/1 (2)||red"],
+            0,
+        ),
+        (&["A|test x||red"], &["A|test y||red"], 1),
+        (&["A|test x|1|red"], &["A|test x|2|red"], 1),
+        (&["A|test x||red"], &["A|test x||ok", "B|test x||red"], 1),
+        (&["A|test x||red", "B|test x||ok"], &["B|test x||red"], 1),
+        (&["A|test x||red"], &["B|test x||red", "C|test x||red"], 1),
+    ] {
+        let new = count_new_failures(VerdictPurpose::LastCheck, before, now);
+
+        assert_eq!(new, expected, "{before:?}, then {now:?}");
+    }
+}
+
+#[test]
+fn an_old_failure_does_not_hide_a_failed_cleanup() {
+    for (before, now, expected) in [
+        (
+            ["A|test x||red", "B|test y||ok"],
+            ["A|test x||red", "B|test y||cleanup"],
+            1,
+        ),
+        (
+            ["A|test x||red", "B|test y||ok"],
+            ["A|test x||redcleanup", "B|test y||ok"],
+            1,
+        ),
+        (
+            ["A|test x||ok", "B|test y||cleanup"],
+            ["A|test x||ok", "B|test y||cleanup"],
+            0,
+        ),
+    ] {
+        let new = count_new_failures(VerdictPurpose::LastCheck, &before, &now);
+
+        assert_eq!(new, expected, "{before:?}, then {now:?}");
+    }
+}

@@ -18,12 +18,11 @@ defmodule Aiex.ResultLines do
       event: "test",
       module: inspect(test.module),
       name: to_string(test.name),
+      parameters: parameters(test),
       describe: test.tags[:describe],
       state: state,
       message: message,
-      file:
-        test.tags[:file] &&
-          Path.relative_to(test.tags[:file], System.get_env("AIEX_PROJECT", File.cwd!())),
+      file: test.tags[:file] && Path.relative_to(test.tags[:file], project_root()),
       line: test.tags[:line] || 0,
       async: test.tags[:async] == true,
       seed: Process.get(:seed),
@@ -35,7 +34,14 @@ defmodule Aiex.ResultLines do
 
   def handle_cast({:module_finished, %{state: {:failed, failures}} = module}, file) do
     message = ExUnit.Formatter.format_test_all_failure(module, failures, 1, 100, &plain/2)
-    line(file, event: "module", module: inspect(module.name), message: message)
+
+    line(file,
+      event: "module",
+      module: inspect(module.name),
+      parameters: parameters(module),
+      message: message
+    )
+
     {:noreply, file}
   end
 
@@ -54,6 +60,21 @@ defmodule Aiex.ResultLines do
   defp state(%{state: {:skipped, reason}}), do: {"skipped", to_string(reason)}
   defp state(%{state: {:excluded, reason}}), do: {"excluded", to_string(reason)}
   defp state(%{state: {:invalid, _module}}), do: {"invalid", "setup_all failed"}
+  defp state(%{state: other}), do: {"failed", "unknown result from ExUnit: #{inspect(other)}"}
+
+  # The text identifies a test, so it must be complete, and the same in another VM and in a copy of the project.
+  # Tests and modules have this field from Elixir 1.18 on.
+  @spec parameters(map()) :: String.t() | nil
+  defp parameters(%{parameters: parameters}) when map_size(parameters) > 0 do
+    parameters
+    |> inspect(limit: :infinity, printable_limit: :infinity, custom_options: [sort_maps: true])
+    |> String.replace(project_root() <> "/", "")
+  end
+
+  defp parameters(_test_or_module), do: nil
+
+  @spec project_root() :: String.t()
+  defp project_root, do: System.get_env("AIEX_PROJECT", File.cwd!())
 
   defp plain(_key, text), do: text
 

@@ -24,7 +24,7 @@ defmodule Aiex.Suite do
       root: File.cwd!(),
       results: results,
       files: Enum.map(all.("file"), &Path.expand/1),
-      tests: for(name <- all.("test"), do: {:test, name}),
+      excluded_tests: for(name <- all.("exclude"), do: {:test, name}),
       arguments: all.("argument"),
       seeds: all.("seed"),
       partition: List.first(all.("partition")),
@@ -123,8 +123,11 @@ defmodule Aiex.Suite do
     files = if all?, do: matched, else: Enum.filter(matched, &(Path.expand(&1) in wanted))
     SuiteFiles.begin(files, options)
 
-    if request.tests != [] and !options[:cover],
-      do: ExUnit.configure(exclude: [:test], include: request.tests)
+    # Including the wanted tests instead would overrule the project's own exclusions.
+    if request.excluded_tests != [] and !options[:cover] do
+      excluded_by_project = Application.get_env(:ex_unit, :exclude, [])
+      ExUnit.configure(exclude: excluded_by_project ++ request.excluded_tests)
+    end
 
     formatters = Application.get_env(:ex_unit, :formatters, [ExUnit.CLIFormatter])
     formatters = if request.extra?, do: [ExUnit.CLIFormatter], else: formatters

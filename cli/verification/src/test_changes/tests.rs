@@ -2,13 +2,13 @@
 
 use super::*;
 
-/// Each test as `FILE:TITLE:STATE`.
+/// Each test as `FILE:TITLE:STATE`, or as `FILE:TITLE:STATE:MODULE`.
 fn tally(tests: &str) -> Tally {
     let line = |test: &str| {
         let fields = Vec::from_iter(test.split(':'));
         format!(
             "{}\n",
-            serde_json::json!({"event": "test", "file": fields[0], "name": fields[1], "state": fields[2]})
+            serde_json::json!({"event": "test", "file": fields[0], "name": fields[1], "state": fields[2], "module": fields.get(3).unwrap_or(&"")})
         )
     };
     Tally::read(&String::from_iter(tests.split_whitespace().map(line)))
@@ -59,6 +59,13 @@ fn only_a_test_that_passed_at_the_base_is_named() {
         ("", "a:x:skipped", "a:x:skipped a:y:skipped", ""),
         ("", "a:x:passed", "a:x:passed b:x:skipped", ""),
         ("", "a:x:passed", "", ""),
+        ("", "a:x:skipped:A", "a:x:skipped:B", ""),
+        (
+            "",
+            "a:x:passed:A a:x:skipped:B",
+            "a:x:skipped:A a:x:passed:B",
+            "passed before, and is now skipped or excluded: a: x",
+        ),
     ] {
         let runs = TestRuns {
             edited: vec!["a".into(), "b".into()],

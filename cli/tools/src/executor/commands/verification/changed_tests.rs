@@ -56,7 +56,8 @@ struct TestComparison<'c> {
 impl PresentRuns {
     pub(super) fn add(&mut self, tally: &Tally, report: &SuiteReport) {
         self.tally.0.retain(|test| {
-            test.file
+            test.id
+                .file
                 .as_ref()
                 .is_none_or(|file| !report.files.contains_key(file))
         });

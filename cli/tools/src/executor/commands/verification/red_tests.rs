@@ -50,13 +50,14 @@ impl Executor {
             let file = red
                 .entry(
                     project
-                        .child(test.file.as_deref().unwrap_or_default())
+                        .child(test.id.file.as_deref().unwrap_or_default())
                         .to_string(),
                 )
                 .or_default();
-            let was_red = file.names.extract_if(.., |it| *it == test.name).count() > 0;
+            let name = test.unique_name();
+            let was_red = file.names.extract_if(.., |it| *it == name).count() > 0;
             if test.has_failed() {
-                file.names.push(test.name.clone());
+                file.names.push(name);
                 file.counts |= counted.contains(&test.label());
             } else if was_red {
                 repaired.push(test.label());
@@ -116,10 +117,10 @@ pub(super) fn common_error(ran: &Tally, tests: &TestStandings) -> Option<String>
 /// Of the failures that count. Warnings and logs come before the first one.
 pub(super) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> String {
     let failures = ran.failures();
-    let is_one_file = failures.iter().all(|it| it.file == failures[0].file);
+    let is_one_file = failures.iter().all(|it| it.id.file == failures[0].id.file);
     let text = if tests.failing_before.is_empty() && is_one_file && output.contains("\n  1) ")
         || failures.is_empty()
-        || failures.iter().any(TalliedTest::is_invalid)
+        || failures.iter().any(TalliedTest::is_in_failed_module)
     {
         let begins = ["\n  1) ", "\n  0) "]
             .iter()

@@ -204,7 +204,8 @@ pub(super) fn suite_run(answer: &MixAnswer) -> SuiteRun {
     if !answer.status.goes_on() && !answer.finished.timed_out {
         let report = SuiteReport::read(&answer.text("files").unwrap_or_default());
         tally.0.retain(|test| {
-            test.file
+            test.id
+                .file
                 .as_ref()
                 .is_some_and(|file| report.files.contains_key(file))
         });

@@ -203,8 +203,8 @@ impl Verifier<'_> {
                 };
                 let own = skipped
                     .iter()
-                    .filter(|test| test.file.as_ref() == Some(file));
-                let record = record.with_skipped(own.map(|test| test.name.clone()));
+                    .filter(|test| test.id.file.as_ref() == Some(file));
+                let record = record.with_skipped(own.map(|test| test.id.name.clone()));
                 compiled.extend(run.compiled.remove_entry(&path));
                 if matches!(outcome, FileOutcome::Passed { .. }) {
                     passed.push(record);
@@ -244,7 +244,7 @@ impl Verifier<'_> {
             let own = Tally(
                 ran.0
                     .iter()
-                    .filter(|test| test.file.as_ref() == Some(&file))
+                    .filter(|test| test.id.file.as_ref() == Some(&file))
                     .cloned()
                     .collect(),
             );

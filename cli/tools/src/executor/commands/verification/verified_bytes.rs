@@ -55,15 +55,18 @@ impl VerifiedBytes {
             .take()
             .filter(|last| last.tree == tree && last.project == *project)?
             .run;
-        run.tally
-            .0
-            .retain(|test| test.file.as_ref().is_some_and(|file| files.contains(file)));
+        run.tally.0.retain(|test| {
+            test.id
+                .file
+                .as_ref()
+                .is_some_and(|file| files.contains(file))
+        });
         let passed = BTreeSet::from_iter(
             run.tally
                 .0
                 .iter()
                 .filter(|test| test.has_passed())
-                .flat_map(|test| &test.file),
+                .flat_map(|test| &test.id.file),
         );
         (!files.is_empty() && passed.len() == files.len()).then_some(run)
     }

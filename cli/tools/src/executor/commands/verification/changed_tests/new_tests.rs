@@ -1,5 +1,7 @@
 //! Runs new tests with other seeds, and on the old code.
 
+use std::collections::BTreeSet;
+
 use aiex_verification::{
     blame::SuiteRun,
     is_compiled, is_source_error,
@@ -34,7 +36,7 @@ impl TestComparison<'_> {
             }
             self.verifier.tools.end_warm_vms();
             request.kept.clear();
-            request.tests.clear();
+            request.excluded_tests.clear();
             let fresh = self.run(&request, None, trail)?;
             let mut failures = failures_among(&fresh, added);
             if !fresh.has_finished() {
@@ -78,7 +80,7 @@ impl TestComparison<'_> {
         }
         let (flaky, steady): (Vec<_>, Vec<_>) = suspects
             .into_iter()
-            .partition(|test| passed.iter().any(|other| other.label() == test.label()));
+            .partition(|test| passed.iter().any(|other| other.id == test.id));
         self.found.notes.extend(steady.first().map(|test| {
             format!(
                 "a new test fails when it runs again alone in the same VM: {}",
@@ -119,10 +121,19 @@ impl TestComparison<'_> {
         Ok(())
     }
 
+    /// Returns a request for the files of these tests, without the other tests that those files are known to have.
     fn request_for(&self, tests: &[TalliedTest]) -> SuiteRequest {
+        let files = files_of(tests);
+
+        let neighbours = self.runs.now.0.iter().filter(|test| test.is_in(&files));
+        let mut unwanted = BTreeSet::from_iter(neighbours.map(|test| &test.id.name));
+        for test in tests {
+            unwanted.remove(&test.id.name);
+        }
+
         SuiteRequest {
-            tests: tests.iter().map(|test| test.name.clone()).collect(),
-            ..self.verifier.suite_request(self.project, &files_of(tests))
+            excluded_tests: unwanted.into_iter().cloned().collect(),
+            ..self.verifier.suite_request(self.project, &files)
         }
     }
 
@@ -142,6 +153,6 @@ impl TestComparison<'_> {
 
 fn failures_among(run: &SuiteRun, tests: &[TalliedTest]) -> Vec<TalliedTest> {
     let mut failures = run.tally.failures();
-    failures.retain(|failed| tests.iter().any(|test| test.label() == failed.label()));
+    failures.retain(|failed| tests.iter().any(|test| test.id == failed.id));
     failures
 }
