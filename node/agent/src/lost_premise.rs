@@ -13,6 +13,7 @@ const STEERED: &str =
 const EDIT_FAILED: &str = "Not run: an edit before it in this reply did not apply. Repair that first, then call this again.";
 const RED: &str = "Not run: a check before it in this reply failed. Read that result; if you still want this, call it again.";
 const LAST_CHECK_FAILED: &str = "Not run: your changes are checked before a commit or a push, and that check failed. Repair them first. If the user asked for this in spite of the failure, call it again.";
+const NOT_CHECKED: &str = "Not run: your changes are checked before a commit or a push, and that check could not run. Tell the user why. If they want this without a check, call it again.";
 const UNCHECKED_COMMIT: &str = "Not run: this script may change files and then commit them, so they could not be checked in between. Make the change in one call and commit in the next; both can be in one reply.";
 
 /// What the model is told in place of this call's result; `None` when it runs.
@@ -38,15 +39,18 @@ pub(crate) fn refusal(state: &State, turn: &Turn, call: &ToolCallIntent) -> Opti
 
     let check = earlier
         .iter()
-        .rfind(|call| check_has_failed(call).is_some())
-        .filter(|check| check_has_failed(check) == Some(true))?;
+        .rfind(|call| check_has_failed(call).is_some())?;
+    let has_failed = check_has_failed(check) == Some(true);
+    let could_not_run = check.verdict.as_ref().and_then(Verdict::obstacle).is_some();
+
     // The conversation does not have the check that ran for this very call, so the model reads its result here.
     let is_own_check = check.call_id == id_of_check_before(&call.call_id);
-    Some(if is_own_check {
-        format!("{LAST_CHECK_FAILED}\n{}", check.output.shown())
-    } else {
-        RED.to_owned()
-    })
+    let result = check.output.shown();
+    match (has_failed, is_own_check) {
+        (true, true) => Some(format!("{LAST_CHECK_FAILED}\n{result}")),
+        (true, false) => Some(RED.to_owned()),
+        (false, _) => could_not_run.then(|| format!("{NOT_CHECKED}\n{result}")),
+    }
 }
 
 /// Returns the finished calls of the last reply before this call, with the checks that ran for them and for this call.

@@ -63,7 +63,10 @@ fn intend_next(commands: &mut Commands, tool: &str) -> String {
 fn after_a_check(status: &str) -> Commands {
     let mut commands = after_a_change();
     let check = intend_next(&mut commands, "verify");
-    let step = json!({"name": "tests", "status": status, "detail": "", "duration_ms": 0});
+    let mut step = json!({"name": "tests", "status": status, "detail": "", "duration_ms": 0});
+    if status == "skipped" {
+        step["obstacle"] = json!({"cause": "no database", "remedy": "start it"});
+    }
     let verdict = serde_json::from_value(json!({"steps": [step]})).unwrap();
     commands.push(finish_with(&check, outcome("the refund test", verdict)));
     commands
@@ -110,4 +113,14 @@ fn a_failed_check_stops_the_commit_and_the_push_and_the_model_reads_it() {
         then(&given(commands)),
         Some(Step::Finish(TurnEnd::Completed))
     );
+}
+
+#[test]
+fn a_check_that_could_not_run_stops_the_commit() {
+    let step = then(&given(after_a_check("skipped")));
+
+    let Some(Step::AnswerTools(answered)) = step else {
+        panic!("{step:?}")
+    };
+    assert!(answered[0].1.contains("could not run"), "{answered:?}");
 }
