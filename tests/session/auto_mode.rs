@@ -110,7 +110,7 @@ fn an_unasked_commit_takes_only_the_files_of_the_session() -> Result<()> {
     )?;
     check_has(
         &results[6].1,
-        &["commits changes that this session did not make"],
+        &["commits changes that this session did not make, in plan.txt."],
     )?;
     let log = place
         .world

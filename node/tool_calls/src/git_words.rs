@@ -18,7 +18,7 @@ const WITHOUT_CONTENT: [(&str, &str); 20] = [
     ),
     (
         "branch",
-        "-a --all -r -v -vv -av -avv --list --show-current --merged --no-merged --contains --sort -d -D -m",
+        "-a --all -r -v -vv -av -avv --list --show-current --merged --no-merged --contains --sort -d -D -m -f",
     ),
     (
         "log",
@@ -30,7 +30,7 @@ const WITHOUT_CONTENT: [(&str, &str); 20] = [
         "--abbrev-ref --short --verify --show-toplevel --symbolic-full-name",
     ),
     ("remote", "-v"),
-    ("tag", "-l --list --sort"),
+    ("tag", "-l --list --sort -d"),
     ("merge-base", "--is-ancestor"),
     ("ls-files", ""),
     ("add", "-A --all -u --update -N --intent-to-add"),

@@ -456,7 +456,8 @@ impl Executor {
         let mut cautions = Vec::new();
         if let Some(objection) = choice.objection.map(|objection| objection.to_string()) {
             self.ask_or_refuse(&objection)?;
-            cautions.push(objection);
+            // The question puts "Asked because" in front of it.
+            cautions.push(objection.replacen("It ", "it ", 1));
         }
 
         Ok(PreparedCall {

@@ -57,19 +57,24 @@ impl ProjectGit<'_> {
             owners = FileOwners::of(all, &work, head.as_deref(), &inspector)?;
         }
 
-        // Leaving out a file that the session has changed would commit half of its work.
         let is_named = |file: &String| {
             wanted
                 .paths
                 .iter()
                 .any(|path| Path::new(path).ends_with(file))
         };
-        if owners.own.is_empty() || !owners.mixed.is_empty() || owners.others.iter().any(is_named) {
+        let has_no_work = owners.own.is_empty() && owners.mixed.is_empty();
+        if has_no_work || owners.others.iter().any(is_named) {
             choice.objection = Some(objection);
             return Ok(choice);
         }
 
-        choice.arguments = with_paths(wanted, owners.own);
+        // Leaving out a file that both have changed would commit half of the session's work, so the user is asked.
+        if !owners.mixed.is_empty() {
+            choice.objection = Some(Objection::CommitsOthersChanges(owners.mixed.clone()));
+        }
+
+        choice.arguments = with_paths(wanted, [owners.own, owners.mixed].concat());
         (choice.plan, _) = self.plan_commit_with(&choice.arguments, git)?;
         if !owners.others.is_empty() {
             let files = named(&owners.others);
