@@ -11,7 +11,8 @@ const MARKER: &str = "MARMALADE";
 const SOURCE: &str = "lib/shop/tax.ex";
 
 /// What the user does next. Words that do not begin with a verb of `aiex` are a request to the model.
-const ACTIONS: [&[&str]; 12] = [
+const ACTIONS: [&[&str]; 13] = [
+    &["check the format"],
     &["format"],
     &["delegate"],
     &["write a note"],
@@ -53,6 +54,10 @@ fn model() -> Script {
         .with_rule(
             on_request("Please delegate"),
             Step::tool("run_subtask", json!({"prompt": "Please format"})),
+        )
+        .with_rule(
+            on_request("Please check"),
+            command("mix format --check-formatted 2>&1 | tail -n 40"),
         )
         .with_rule(on_request("Please write"), Step::tool("write_file", note))
         .with_rule(on_request("Please stash"), command("git stash"))
@@ -119,6 +124,22 @@ fn undo_restores_a_denied_file_and_leaves_the_model_only_a_note() -> Result<()> 
 }
 
 #[test]
+fn the_formatter_quotes_other_files_but_not_a_denied_one() -> Result<()> {
+    let world = shop_with_a_denied_file()?;
+
+    world
+        .ask(&["--auto", "Please check the format"])?
+        .expect(0)?;
+
+    let requests = json!(world.requests()).to_string();
+    ensure!(
+        requests.contains("a line of a private file") && requests.contains("+|  def rate, do: 19"),
+        "{requests}"
+    );
+    check_no_marker(&world, &[])
+}
+
+#[test]
 fn no_random_history_sends_a_denied_file() -> Result<()> {
     let mut random = StdRng::seed_from_u64(aiex_soak::seed(1));
     let world = shop_with_a_denied_file()?;
@@ -131,7 +152,7 @@ fn no_random_history_sends_a_denied_file() -> Result<()> {
         let code = match action {
             ["unformat"] => unformat(&world).map(|()| None)?,
             [request] if *request != "undo" => {
-                if ["format", "delegate"].contains(request) {
+                if ["format", "check the format", "delegate"].contains(request) {
                     unformat(&world)?;
                 }
                 world

@@ -26,6 +26,7 @@ mod options;
 mod outcome_builder;
 mod plan_writes;
 mod prepared_call;
+mod private_excerpts;
 mod private_files;
 mod read_list_search;
 mod restricted;
@@ -372,9 +373,10 @@ impl Executor {
             Ok(Tool::ReadGit(wanted)) => read(|trail| self.git().read_git(&wanted, trail)),
             Ok(Tool::QueryCode(wanted)) => read(|trail| self.query_code(&wanted, trail)),
             Ok(Tool::ReadDocs(wanted)) => read(|trail| self.read_docs(&wanted, trail)),
-            Ok(Tool::ReadOutput(wanted)) => {
-                read(|_| self.background.read(&wanted, &self.cancellation))
-            }
+            Ok(Tool::ReadOutput(wanted)) => read(|_| {
+                let output = self.background.read(&wanted, &self.cancellation)?;
+                Ok(self.without_private_excerpts(&output))
+            }),
             Ok(Tool::UpdateSteps(_)) => read(|_| Ok("the user can see the steps".to_owned())),
             Ok(Tool::FetchPage(wanted)) => read(|trail| self.fetch_page(&wanted, trail)),
             Ok(Tool::Commit(wanted)) => self.git().commit(&wanted, key)?,

@@ -25,7 +25,7 @@ pub(super) fn whole(report: &ChangesReport, theme: Theme) -> String {
     let mut end = vec![theme.strong(&format!("changes {scope}: {count} {noun}"))];
     end.extend(report.not_text.iter().map(|it| {
         format!(
-            "  {} is not shown: only its mode changed, or it is not a UTF-8 text file of at most 4 MiB",
+            "  {} is not shown: it is on a deny list, only its mode changed, or it is not a UTF-8 text file of at most 4 MiB",
             one_line(it)
         )
     }));

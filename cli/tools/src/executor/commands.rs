@@ -239,7 +239,7 @@ impl Executor {
 
     /// One that is too long for an answer is also put into a file.
     fn fitted_output(&self, finished: &Finished) -> String {
-        let text = finished.combined();
+        let text = self.without_private_excerpts(&finished.combined());
         if text.len() <= OUTPUT_SHOWN_MAX {
             return text;
         }

@@ -222,7 +222,7 @@ impl Executor {
     }
 
     /// Without what is fetched or built. `None` when the list is incomplete.
-    fn files(&self, with_ignored: bool) -> Option<Vec<WorkspacePath>> {
+    pub(super) fn files(&self, with_ignored: bool) -> Option<Vec<WorkspacePath>> {
         let root = self.workspace.project();
         let walked = |start: &WorkspacePath| {
             walk(root, start, WalkFilter::Sources)
@@ -243,7 +243,7 @@ impl Executor {
         Some(found.files)
     }
 
-    fn is_secret(&self, path: &WorkspacePath) -> bool {
+    pub(super) fn is_secret(&self, path: &WorkspacePath) -> bool {
         let root = &self.config.project_root;
         path.split_last().is_some_and(|(_, name)| {
             let is_ignored = || !Directory::top(root).has_path(path.as_str().as_ref());

@@ -106,6 +106,6 @@ impl Executor {
         if let Some(remark) = self.remark_on_test_database(wanted, &told) {
             told = format!("{}\n[{remark}]\n", told.trim_end());
         }
-        Ok((status, told))
+        Ok((status, self.without_private_excerpts(&told)))
     }
 }
