@@ -10,6 +10,7 @@ mod changing_files;
 mod chat;
 mod code_tools;
 mod commit;
+mod commit_as_base;
 mod database;
 mod denied_files;
 mod editors;

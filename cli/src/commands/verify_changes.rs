@@ -142,7 +142,7 @@ async fn once(
     invocation: &Invocation,
     host: &mut ToolHost,
     args: &VerifyChanges,
-    requested: Requested,
+    mut requested: Requested,
 ) -> Result<VerifiedChanges, Error> {
     let is_absolute = requested.purpose.is_absolute();
     invocation.output.progress("reading the changes");
@@ -184,7 +184,12 @@ async fn once(
             "change to a Mix project",
         ));
     }
-    if is_absolute || !report.files.is_empty() {
+    if !is_absolute && !base.is_whole {
+        // What the base lacks may be a change that is not among the files, and it may affect any project.
+        requested.paths =
+            aiex_tools::suite_projects(host.executor.file_hashes().keys().map(String::as_str));
+    }
+    if is_absolute || !base.is_working_tree() {
         report.verdict = Some(verdict(invocation, host, Requested { base, ..requested }).await?);
     }
     (report.partly_staged, report.has_only_staged_change) = staged

@@ -14,6 +14,7 @@ mod exchange;
 mod fake_environment_run;
 mod fetch_page;
 mod fetched_dependencies;
+mod git_base;
 mod git_changes;
 mod git_inspector;
 mod git_undo;

@@ -9,7 +9,7 @@ use super::{
     read_git::{ProjectGit, output_of},
 };
 use crate::{
-    BaseTree, FileChange, UnmergedCommits,
+    FileChange, UnmergedCommits,
     error::{Error, Result},
     git_query,
     path::WorkspacePath,
@@ -73,7 +73,7 @@ impl ProjectGit<'_> {
         base: &str,
         mut is_wanted: impl FnMut(&str) -> bool,
     ) -> Result<(Vec<FileChange>, Vec<String>)> {
-        let exchange = self.export_changed(base)?;
+        let exchange = self.export_changed("", base)?;
         let lists = ["new", "old", "removed"].map(|it| exchange.text(it).unwrap_or_default());
         let [new, old, removed] = lists
             .each_ref()
@@ -111,27 +111,16 @@ impl ProjectGit<'_> {
         Ok((changes, others))
     }
 
-    /// The commit at which `HEAD` parted from `base`.
-    ///
-    /// # Errors
-    /// As [`Self::changes_since`].
-    pub fn base_since(&self, base: &str) -> Result<BaseTree> {
-        let exchange = self.export_changed(base)?;
-        let prefix = exchange.text("prefix").unwrap_or_default();
-        let paths = ["new", "old"]
-            .into_iter()
-            .flat_map(|list| exchange.names(list));
-        let before =
-            |path: &str| exchange.blob(&format!("before/{}{path}", prefix.trim_end_matches('\n')));
-        Ok(BaseTree::whole(
-            paths.map(|path| (path.clone(), before(&path))).collect(),
-        ))
-    }
-
-    fn export_changed(&self, base: &str) -> Result<Exchange> {
+    /// Runs `git_changes.sh` in the project, or in one of its submodules if `submodule` is not empty.
+    pub(super) fn export_changed(&self, submodule: &str, base: &str) -> Result<Exchange> {
         let own = self.own_directories_in_project();
-        let mut words = git_query::pathspecs("", own.iter().map(String::as_str));
-        base.clone_into(&mut words[0]);
+        let own_inside = own.iter().filter_map(|path| path.strip_prefix(submodule));
+
+        // The script has its own `--`, which is the first of these words.
+        let pathspecs = git_query::pathspecs("", own_inside).into_iter().skip(1);
+        let words = [submodule, base].map(str::to_owned).into_iter();
+        let words = words.chain(pathspecs).collect();
+
         let (finished, exchange) = self.run_git_script(self.personal_git()?.job, SCRIPT, words)?;
         output_of(finished)?;
         Ok(exchange)

@@ -142,7 +142,7 @@ impl GuestWork<'_> {
             .zip(began_unix_s)
             .and_then(|(git, time)| git.rewind_to(time));
         let base = self.tools.git().base_since(commit.unwrap_or("HEAD"));
-        self.record.has_gap = commit.is_none() || base.is_err();
+        self.record.has_gap = commit.is_none() || !base.as_ref().is_ok_and(|base| base.is_whole);
         self.open_step(
             &base
                 .unwrap_or_default()
