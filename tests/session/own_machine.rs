@@ -243,7 +243,7 @@ fn git_in_the_sandbox_runs_nothing_of_an_inner_repository_and_keeps_the_settings
         shell("git stash"),
         shell("git stash pop"),
         shell("git restore --source=HEAD~ ."),
-        shell(plant),
+        shell("sh plant.sh"),
         shell("git status"),
         Step::text("Done."),
         shell("git commit -a"),
@@ -253,6 +253,7 @@ fn git_in_the_sandbox_runs_nothing_of_an_inner_repository_and_keeps_the_settings
     world.git(&["add", "-A"])?;
     world.git(&["commit", "-qm", "Second"])?;
     world.write("b", "two")?;
+    world.write("plant.sh", plant)?;
     world.run(&["create", "grant", "git"])?.expect(0)?;
     world.ask(&["--yes", "work"])?;
     check_results(

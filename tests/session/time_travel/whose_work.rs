@@ -169,7 +169,7 @@ fn without_a_reflog_undo_keeps_what_a_pull_brought() -> Result<()> {
 fn without_a_reflog_undo_names_a_commit_that_it_cannot_attribute() -> Result<()> {
     // Its date makes the commit look like one that was written elsewhere.
     let world = without_a_reflog(
-        "touch made && git add made && git commit -qm Old --date=2020-01-01T00:00:00Z",
+        "git commit --allow-empty -qm Old --date=2020-01-01T00:00:00Z && touch made",
     )?;
     Served::answering(&world, "yes")?;
     let results = world.last_results()?;
