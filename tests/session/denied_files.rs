@@ -3,7 +3,7 @@
 use crate::session::harness::World;
 use aiex_scripted_provider::{Script, Step, When};
 use anyhow::{Result, ensure};
-use rand::{SeedableRng, rngs::StdRng, seq::IndexedRandom};
+use rand::{SeedableRng, rngs::StdRng, seq::SliceRandom};
 use serde_json::json;
 
 const DENIED: &str = "config/partners.exs";
@@ -146,8 +146,13 @@ fn no_random_history_sends_a_denied_file() -> Result<()> {
     world.ask(&["--auto", "Please format"])?.expect(0)?;
 
     let mut history = Vec::new();
-    for _ in 0..aiex_soak::rounds(20) {
-        let action = *ACTIONS.choose(&mut random).unwrap_or(&ACTIONS[0]);
+    // Each shuffle has every action once, so that a short history leaves none out.
+    let shuffles = std::iter::repeat_with(|| {
+        let mut actions = ACTIONS;
+        actions.shuffle(&mut random);
+        actions
+    });
+    for (_, action) in (0..aiex_soak::rounds(26)).zip(shuffles.flatten()) {
         // Many actions fail in some states, such as an undo with nothing left to undo. That must not leak either.
         let code = match action {
             ["unformat"] => unformat(&world).map(|()| None)?,
