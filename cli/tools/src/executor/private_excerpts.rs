@@ -1,17 +1,15 @@
-//! Takes excerpts of private source files out of a command's output.
+//! Takes excerpts of private files out of a command's output.
 //!
 //! Mix tasks may read private files, because the application needs them. But the compiler and the formatter quote the
 //! lines that they complain about, and the output of a command goes to the model.
 
-use std::{cell::LazyCell, path::Path};
+use std::cell::LazyCell;
 
 use aiex_contract::Restrictions;
 
 use super::Executor;
 use crate::path::WorkspacePath;
 
-/// The compiler and the formatter quote only from files with these extensions.
-const SOURCE_EXTENSIONS: [&str; 7] = ["ex", "exs", "eex", "heex", "leex", "erl", "hrl"];
 /// Shorter lines, such as `end`, are in every file and tell nothing.
 const LETTERS_MIN: usize = 4;
 const WITHHELD: &str = " [a line of a private file is not shown]";
@@ -29,7 +27,9 @@ impl Executor {
         })
     }
 
-    /// Returns the letters and digits of each private source file, or `None` if the files could not all be listed.
+    /// Returns the letters and digits of each private text file, or `None` if the files could not all be listed.
+    ///
+    /// The ending of a name does not matter, because a plugin of the formatter may quote from any kind of file.
     fn private_sources(&self) -> Option<Vec<String>> {
         let policy = &self.config.policy;
         let is_private = |path: &WorkspacePath| {
@@ -37,13 +37,9 @@ impl Executor {
             let mut rules = lists.iter().flat_map(|list| &list.unreadable);
             rules.any(|rule| rule.covers(path.as_str())) || self.is_secret(path)
         };
-        let is_source = |path: &WorkspacePath| {
-            let extension = Path::new(path.as_str()).extension();
-            extension.is_some_and(|found| SOURCE_EXTENSIONS.iter().any(|known| found == *known))
-        };
 
         let mut files = self.files(true)?;
-        files.retain(|path| is_source(path) && is_private(path));
+        files.retain(is_private);
 
         let texts = files.iter().map(|path| self.text_or_empty(path.as_str()));
         Some(texts.map(|text| letters_and_digits(&text)).collect())
