@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// One node's clock was years off for a while, and was then corrected.
+/// Records what happened while one node's clock was years off, and after the clock was corrected.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ClockJump {
     pub(crate) node: usize,
@@ -18,14 +18,14 @@ pub(crate) struct ClockJump {
     pub(crate) calls_in_history: u64,
     /// Sessions that were archived just before or during the jump, and were gone afterwards.
     pub(crate) sessions_lost: Vec<String>,
-    /// Those sessions whose creation the audit log did not show afterwards, or showed with a wrong time.
+    /// The ids of the sessions whose creation the audit log did not show afterwards, or showed with a wrong time.
     pub(crate) sessions_unaudited: Vec<String>,
     /// Whether `show cluster` named the node's clock during the jump, and any clock after it.
     pub(crate) was_reported: bool,
     pub(crate) is_still_reported: bool,
 }
 
-/// After all jumps, all clocks went a day ahead together.
+/// Records what happened when all clocks went a day ahead together, after the last jump.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct NextDay {
     /// The users whose daily budget did not begin again.

@@ -18,7 +18,7 @@ pub(crate) enum SessionContent {
 /// What the cluster has acknowledged, in all rounds so far.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Acknowledged {
-    /// By session: the notes that were written while every replica was up. No restore may lose them.
+    /// The notes of each session that were written while every replica was up. No restore may lose them.
     pub(crate) safe_notes: BTreeMap<String, Vec<String>>,
     /// The notes that were written in this round while the survivor was down.
     pub(crate) exposed_notes: BTreeSet<String>,
@@ -29,7 +29,7 @@ pub(crate) struct Acknowledged {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct RestoreRound {
     pub(crate) acknowledged: Acknowledged,
-    /// From when to when the survivor had its last write, by the run's wall clock.
+    /// The survivor received its last write between these two times, by the run's wall clock.
     pub(crate) last_write_between_unix_ms: (i64, i64),
     /// The time that `restore quorum` gave for that write.
     pub(crate) told_last_write_unix_ms: Option<i64>,

@@ -24,7 +24,7 @@ const LOOK_AGAIN_AFTER: Duration = Duration::from_secs(1);
 struct Traces {
     /// Has no budget, so that calls through a node with a wrong clock reach the usage history.
     unlimited: Developer,
-    /// One for each jump, with a budget that is used up.
+    /// Each jump adds one developer whose budget is used up.
     limited: Vec<Developer>,
     calls_answered: u64,
     archived_sessions: Vec<String>,

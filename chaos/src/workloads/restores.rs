@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 /// How long a call is repeated while the cluster says that it may work later.
 const TRY_LIMIT: Duration = Duration::from_secs(60);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
-/// After so many new sessions it is no accident that none was on the wanted shard.
+/// The search for a session on a given shard fails after this many new sessions, because chance no longer explains it.
 const CREATIONS_MAX: usize = 500;
 
 /// Whether every replica is up while a note is written.

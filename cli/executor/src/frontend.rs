@@ -143,7 +143,7 @@ pub struct CallQuestion {
     pub cautions: Vec<String>,
     /// Auto mode may answer it.
     pub is_confined: bool,
-    /// Its plan names something that undo cannot restore, so a yes to the rest of the turn does not cover it.
+    /// True if the call's plan names something that undo cannot restore. A yes to the rest of the turn does not cover such a call.
     pub is_irreversible: bool,
 }
 

@@ -33,7 +33,7 @@ pub(crate) struct GitState {
     stashes: Vec<ReflogEntry>,
     /// The commits of the local branches, the newest first.
     branches: Vec<String>,
-    /// Those of the branches that no worktree has checked out.
+    /// The latest commits of the branches that no worktree has checked out.
     idle_branches: Vec<String>,
     /// These commits and their ancestors were there when the work began.
     known: Vec<String>,

@@ -127,7 +127,8 @@ impl BackupFolder {
 
     /// Returns a backup whose date has not come yet. The clock that named it was wrong, or this machine's is.
     pub(super) fn backup_from_the_future(&self) -> Result<Option<String>, Error> {
-        let (names, now) = (self.names()?, now());
+        let names = self.names()?;
+        let now = now();
         let misdated = names.iter().find(|name| name.is_from_the_future(now));
 
         Ok(misdated.map(|name| name.text(&self.cluster)))

@@ -37,7 +37,7 @@ pub struct PreparedCall {
     pub is_confined: bool,
     /// The notes of its plan that say why auto mode asks about it. A yes to the rest of a turn does not cover it either.
     pub reasons_to_ask: Vec<String>,
-    /// It was planned by [`Executor::prepare_for_auto_mode`].
+    /// True if the call was planned by [`Executor::prepare_for_auto_mode`].
     pub(super) is_for_auto_mode: bool,
     call_id: String,
     /// See [`Self::unasked`].

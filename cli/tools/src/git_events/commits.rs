@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Who made a commit, seen from the time in which Git was watched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Maker {
-    /// It was there before, or it was fetched.
+    /// The commit was there before, or it was fetched.
     Elsewhere,
-    /// It was made meanwhile, under the person's address.
+    /// The commit was made meanwhile, under the person's address.
     TheWork,
     /// It is new and no remote has it, but it does not have the person's address.
     Stranger,
