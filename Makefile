@@ -84,7 +84,7 @@ check: ## all formatters, linters and type checkers, and that every test is run;
 	$(KUBE) mypy --strict --cache-dir $(AIEX_CACHE)/mypy tests/app
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
-	mix format --check-formatted packaging/*.exs tests/app/*.exs cli/tools/src/executor/commands/*.exs tests/bench/src/radar/*.exs tests/bench/src/verdict/*.exs cli/verification/src/project_vm/*.exs 'tests/session/{database,migrations}_project/**/*.{ex,exs}' \
+	mix format --check-formatted packaging/*.exs tests/app/*.exs cli/tools/src/executor/commands/*.exs tests/bench/src/radar/*.exs tests/bench/src/verdict/*.exs cli/verify/src/project_vm/*.exs 'tests/session/{database,migrations}_project/**/*.{ex,exs}' \
 		node/analysis/testing/src/{test_gen/scenarios/*,measurement/{diagnostics,sandboxes}}.exs node/analysis/tests/suite/mix/stored/*.ex
 
 fix: ## apply formatting and the lints' own fixes; render k8s/

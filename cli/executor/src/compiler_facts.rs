@@ -8,8 +8,8 @@ use aiex_analysis::{
 use aiex_contract::ClosedFiles;
 use aiex_mcp::{ToolReply, code_tools};
 use aiex_tools::{BuildFacts, SourceTexts};
-use aiex_verification::beam::{CompiledCall, CompiledModule};
-use aiex_verification::{inputs::Input, selection::is_test};
+use aiex_verify::beam::{CompiledCall, CompiledModule};
+use aiex_verify::{inputs::Input, selection::is_test};
 use serde_json::Value;
 use std::collections::{BTreeMap, HashMap};
 

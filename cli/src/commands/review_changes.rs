@@ -6,20 +6,23 @@ mod remarks;
 mod report;
 mod text;
 
-use super::analyze_code::Sources;
-use crate::args::ReviewChanges;
-use crate::error::Error;
-use crate::exit_code::Exit;
-use crate::invocation::{Invocation, Workplace};
-use crate::session_history::{known, recent, whole};
-use crate::turn::check_project;
+use std::{collections::BTreeMap, path::Path};
+
 use aiex_contract::Event;
 use aiex_executor::tool_host;
 use aiex_proto::code::ErrorCode;
-use aiex_tools::{BaseTree, FileChange};
+use aiex_tools::{BaseTree, FileChange, ProjectError};
+
+use super::analyze_code::Sources;
+use crate::{
+    args::ReviewChanges,
+    error::Error,
+    exit_code::Exit,
+    invocation::{Invocation, Workplace},
+    session_history::{known, recent, whole},
+    turn::check_project,
+};
 use report::ChangesReport;
-use std::collections::BTreeMap;
-use std::path::Path;
 
 /// What is reviewed.
 struct Reviewed {
@@ -100,10 +103,10 @@ fn of_git(
         .and_then(|changes| Ok((changes, git.base_since(revision)?)))
         .map_err(|error| {
             let hint = match error {
-                aiex_tools::Error::NoRepository => {
+                aiex_tools::Error::Project(ProjectError::NoRepository) => {
                     "without Git, review a session: --turn or --whole-session"
                 }
-                aiex_tools::Error::Git { .. } => {
+                aiex_tools::Error::Project(ProjectError::Git { .. }) => {
                     "check the revision; `git branch --all` lists the branches"
                 }
                 _ => error.hint(),

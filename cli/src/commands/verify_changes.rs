@@ -3,23 +3,25 @@
 mod saves;
 mod test_options;
 
-use crate::args::VerifyChanges;
-use crate::error::Error;
-use crate::exit_code::Exit;
-use crate::invocation::Invocation;
-use crate::output::printable;
-use crate::present::{plan::one_line, verification_line::ladder};
-use crate::runtime::to_end;
-use crate::single_calls::with_offers;
-use crate::theme::Theme;
+use std::{collections::BTreeSet, path::Path, sync::Arc};
+
 use aiex_contract::{ErrorCode, Verdict, VerdictOutcome};
 use aiex_executor::tool_host::ToolHost;
 use aiex_tool_calls::Verify;
-use aiex_tools::{Echo, Executor, Requested, VerdictPurpose};
+use aiex_tools::{Echo, Executor, ProjectError, Requested, VerdictPurpose};
 use serde::Serialize;
-use std::collections::BTreeSet;
-use std::path::Path;
-use std::sync::Arc;
+
+use crate::{
+    args::VerifyChanges,
+    error::Error,
+    exit_code::Exit,
+    invocation::Invocation,
+    output::printable,
+    present::{plan::one_line, verification_line::ladder},
+    runtime::to_end,
+    single_calls::with_offers,
+    theme::Theme,
+};
 
 /// Pieces of ExUnit's output that may wait to be printed.
 const ECHOED_MAX: usize = 256;
@@ -154,11 +156,15 @@ async fn once(
         .git()
         .base_since(args.since.as_deref().unwrap_or("HEAD"))
     {
-        Err(aiex_tools::Error::NoRepository) if is_absolute => Default::default(),
+        Err(aiex_tools::Error::Project(ProjectError::NoRepository)) if is_absolute => {
+            Default::default()
+        }
         found => found.map_err(|error| {
             let hint = match error {
-                aiex_tools::Error::NoRepository => "without Git, run all tests: --all",
-                aiex_tools::Error::Git { .. } => {
+                aiex_tools::Error::Project(ProjectError::NoRepository) => {
+                    "without Git, run all tests: --all"
+                }
+                aiex_tools::Error::Project(ProjectError::Git { .. }) => {
                     "check the revision; `git branch --all` lists the branches"
                 }
                 _ => error.hint(),
@@ -229,7 +235,7 @@ fn partly_staged(executor: &Executor) -> Result<(Vec<String>, bool), Error> {
     let failed =
         |it: aiex_tools::Error| Error::refused(ErrorCode::Internal, it.to_string(), it.hint());
     let files = match executor.git().partly_staged() {
-        Err(aiex_tools::Error::NoRepository) => Vec::new(),
+        Err(aiex_tools::Error::Project(ProjectError::NoRepository)) => Vec::new(),
         found => found.map_err(failed)?,
     };
     if files.is_empty() {

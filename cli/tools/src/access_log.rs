@@ -1,6 +1,11 @@
 //! Collects the access records of one call, allowed and denied alike.
 
+use aiex_project::ProjectError;
+
 use crate::{FileAccess, ToolStatus, error::Error};
+
+/// Stands for an error that may quote a file or a program's output, which the audit log must not get.
+const WITHHELD_REASON: &str = "it failed; see the call's output";
 
 /// The records of one call, in the order things were tried.
 #[derive(Debug, Clone, Default)]
@@ -26,30 +31,36 @@ impl AccessLog {
 
     /// Records an operation that ended in an error: denied when the boundary refused it.
     pub(crate) fn refused(&mut self, operation: &str, path: &str, error: &Error) {
-        let decision = if error.status() == ToolStatus::Denied {
-            "denied"
-        } else {
-            "allowed"
+        let Error::Project(error) = error else {
+            let may_quote = matches!(
+                error,
+                Error::Call(_)
+                    | Error::Analysis { .. }
+                    | Error::Uncommitted { .. }
+                    | Error::Unfetched { .. }
+            );
+            let reason = if may_quote {
+                WITHHELD_REASON.to_owned()
+            } else {
+                error.to_string()
+            };
+            let is_denied = error.status() == ToolStatus::Denied;
+
+            return self.push(operation, path, decision(is_denied), reason, 0);
         };
-        let path = match error {
-            Error::Restricted { path, .. } => path,
-            _ => path,
+
+        self.refused_file(operation, path, error);
+    }
+
+    /// Does the same as [`Self::refused`] for an error of the project's files or its repository.
+    pub(crate) fn refused_file(&mut self, operation: &str, path: &str, error: &ProjectError) {
+        let (path, reason) = match error {
+            ProjectError::Restricted { path, .. } => (path.as_str(), error.to_string()),
+            ProjectError::Git { .. } => (path, WITHHELD_REASON.to_owned()),
+            _ => (path, error.to_string()),
         };
-        let reason = match error {
-            // These may quote a file or a program's output, which the audit log must not get.
-            Error::Call(_)
-            | Error::Git { .. }
-            | Error::Analysis { .. }
-            | Error::Uncommitted { .. }
-            | Error::Unfetched { .. }
-            | Error::Blocked { .. }
-                if decision == "allowed" =>
-            {
-                "it failed; see the call's output".to_owned()
-            }
-            _ => error.to_string(),
-        };
-        self.push(operation, path, decision, reason, 0);
+
+        self.push(operation, path, decision(error.is_refusal()), reason, 0);
     }
 
     /// Takes over what was recorded while a command ran.
@@ -77,4 +88,8 @@ impl AccessLog {
             size_bytes,
         });
     }
+}
+
+const fn decision(is_denied: bool) -> &'static str {
+    if is_denied { "denied" } else { "allowed" }
 }

@@ -7,14 +7,13 @@ use std::{
     time::Duration,
 };
 
+use aiex_project::{Cancellation, clock::Stopwatch};
+use aiex_sandbox::BackgroundProcess;
 use aiex_tool_calls::ReadOutput;
 
 use crate::{
-    Cancellation,
-    clock::Stopwatch,
     error::{Error, Result},
     executor::{BackgroundWrites, IgnoredFiles},
-    sandbox::BackgroundProcess,
 };
 
 /// Commands that may run at a time.

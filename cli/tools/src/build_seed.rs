@@ -10,19 +10,19 @@ use std::{
     collections::BTreeMap,
     fs::{self, File},
     io,
-    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     time::SystemTime,
 };
 
-use rustix::fs::renameat;
-
-use crate::{
+use aiex_project::{
     Root, WorkspacePath,
     digest::parts_hash,
-    error::{Error, Result},
     file_copy::{copy_tree, relative_link, resolved},
+    listing::{names, signature, signature_below},
 };
+use rustix::fs::renameat;
+
+use crate::error::{Error, Result};
 use plan::{BuildRecord, Observed, ReseedPlan};
 
 /// Entries of one dependency that its signature takes in.
@@ -177,9 +177,11 @@ impl BuildSeed {
             let from = WorkspacePath::root().child("lib").child(name);
             let copy = staging.path().join(name);
             let ebin = resolved(&self.build.join(from.as_str()).join("ebin"));
-            let copied = copy_tree(&seed, &from, &copy, &relink, &mut 0).and_then(|()| {
-                erlang_manifest::relocate(&copy, &ebin, &self.project).map_err(failed)
-            });
+            let copied = copy_tree(&seed, &from, &copy, &relink, &mut 0)
+                .map_err(Error::from)
+                .and_then(|()| {
+                    erlang_manifest::relocate(&copy, &ebin, &self.project).map_err(failed)
+                });
             match copied {
                 Ok(()) => renameat(&staged, name, &lib, name).map_err(|it| failed(it.into()))?,
                 // the developer's Mix is at work there; ours compiles it
@@ -280,37 +282,4 @@ pub(crate) fn source_files(dependency: &Path) -> Vec<PathBuf> {
     files.sort();
     files.extend(VERSION_FILES.map(|it| dependency.join(it)));
     files
-}
-
-/// Changes when one of the files does.
-pub(crate) fn signature(files: impl IntoIterator<Item = PathBuf>) -> String {
-    signature_below(Path::new(""), files)
-}
-
-fn signature_below(top: &Path, files: impl IntoIterator<Item = PathBuf>) -> String {
-    let mut hasher = blake3::Hasher::new();
-    for file in files {
-        if let Ok(it) = file.symlink_metadata() {
-            hasher.update(
-                file.strip_prefix(top)
-                    .unwrap_or(&file)
-                    .as_os_str()
-                    .as_encoded_bytes(),
-            );
-            for number in [it.size().cast_signed(), it.mtime(), it.mtime_nsec()] {
-                hasher.update(&number.to_le_bytes());
-            }
-        }
-    }
-    hasher.finalize().to_hex().to_string()
-}
-
-/// Sorted; none where there is no directory.
-pub(crate) fn names(directory: &Path) -> Vec<String> {
-    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-    let mut names: Vec<String> = entries
-        .filter_map(|it| it.file_name().into_string().ok())
-        .collect();
-    names.sort();
-    names
 }

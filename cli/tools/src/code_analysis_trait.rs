@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use aiex_tool_calls::{DocsTarget, FileRequest, QueryCode, Refactor};
-use aiex_verification::{beam::CompiledModule, test_map::TestMap};
+use aiex_verify::{beam::CompiledModule, test_map::TestMap};
 
 /// Texts by their paths in the project.
 pub type SourceTexts = BTreeMap<String, String>;

@@ -9,12 +9,11 @@ use std::{
     sync::Arc,
 };
 
-use aiex_verification::{
+use aiex_project::{Root, WorkspacePath, clock::today_s, listing::names};
+use aiex_verify::{
     beam::CompiledModule,
     inputs::{hash, with_mode},
 };
-
-use crate::{Root, WorkspacePath, build_seed::names, clock::today_s};
 
 pub(crate) const BEAM_BYTES_MAX: u64 = 256 << 20;
 /// Larger files are known by their size and time.

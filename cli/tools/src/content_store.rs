@@ -10,10 +10,9 @@ use std::{
     time::SystemTime,
 };
 
-use crate::{
-    digest::{content_hash, is_hash, names, parts_hash},
-    error::{Error, Result},
-};
+use aiex_project::digest::{content_hash, is_hash, names, parts_hash};
+
+use crate::error::{Error, Result};
 
 /// Bytes kept before the oldest texts are dropped, when the store is opened.
 pub(crate) const CONTENT_BYTES_MAX: u64 = 64 << 20;

@@ -14,12 +14,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::{
-    clock::unique_name,
-    digest::parts_hash,
-    error::{Error, Result},
-    lock::Lock,
-};
+use aiex_project::{Lock, clock::unique_name, digest::parts_hash};
+
+use crate::error::{Error, Result};
 
 const FIRST: u32 = 1_000;
 const COUNT: u32 = 9_000;

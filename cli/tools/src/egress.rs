@@ -19,18 +19,18 @@ use std::{
     thread::{self, Scope, ScopedJoinHandle},
 };
 
+use aiex_destination::{Destination, TLS_PORT};
+use aiex_project::Cancellation;
+use aiex_sandbox::{accept_next, receive_listener};
 use rustix::event::PollFlags;
 
-use crate::{
-    Cancellation, CommandLimits, Error, FileAccess, Result,
-    sandbox::{accept_next, receive_listener},
-};
-pub(crate) use aiex_destination::unlisted_loopback;
-use aiex_destination::{Destination, TLS_PORT};
-pub(crate) use hex_relay::HexRepository;
+use crate::{CommandLimits, Error, FileAccess, Result};
 use request::{ProxyRequest, ProxyUse};
-pub use tunnel::Tunnel;
 use wire::{StoppableStream, patiently, wait_for};
+
+pub(crate) use aiex_destination::unlisted_loopback;
+pub(crate) use hex_relay::HexRepository;
+pub use tunnel::Tunnel;
 
 /// Connections at one time; each has two threads.
 const OPEN_MAX: usize = 64;

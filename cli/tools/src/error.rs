@@ -2,38 +2,20 @@
 
 use std::io;
 
+use aiex_project::ProjectError;
+use aiex_sandbox::SandboxError;
+
 use crate::ToolStatus;
 
 /// Everything a tool refuses or fails at. Messages name paths as the caller wrote them.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The path text is refused before the kernel sees it.
-    #[error("path `{path}` is refused: {reason}")]
-    PathRefused { path: String, reason: &'static str },
-    /// The kernel found a symbolic link, or a step above the root, while resolving.
-    #[error("path `{path}` leaves the project root or passes a symbolic link")]
-    Escape { path: String },
-    /// The name is one that tools never write.
-    #[error("path `{path}` is protected and cannot be written")]
-    Protected { path: String },
-    /// An outside path that the policy allows for reading only.
-    #[error("path `{path}` is outside the project and read-only")]
-    ReadOnly { path: String },
-    /// A rule of the cluster's policy names the file; the path is the one really meant.
-    #[error("`{path}` may not be {deed}: {explanation}")]
-    Restricted {
-        path: String,
-        deed: &'static str,
-        explanation: String,
-    },
-    /// A command would not be held to the cluster's policy.
-    #[error("the policy cannot be enforced for commands here: {reason}")]
-    Unenforceable { reason: String },
-    /// A second name of the same file exists somewhere, perhaps outside.
-    #[error("file `{path}` has {links} hard links and cannot be edited safely")]
-    HardLinked { path: String, links: u64 },
-    #[error("`{path}` does not exist")]
-    Missing { path: String },
+    /// A path is refused, a file cannot be read or written, or Git fails.
+    #[error(transparent)]
+    Project(#[from] ProjectError),
+    /// There is no sandbox, or it cannot enforce the policy.
+    #[error(transparent)]
+    Sandbox(SandboxError),
     /// A path that nearly names a file.
     #[error("`{path}` does not exist; the nearest is `{nearest}`")]
     Misnamed { path: String, nearest: String },
@@ -41,22 +23,6 @@ pub enum Error {
     Exists { path: String },
     #[error("`{path}` may have changes that this session has not read")]
     Unseen { path: String },
-    #[error("`{path}` cannot be opened: permission denied")]
-    Unreadable { path: String },
-    #[error("`{path}` is {found}, not a regular file")]
-    NotRegular { path: String, found: &'static str },
-    #[error("`{path}` is not a directory")]
-    NotDirectory { path: String },
-    #[error("`{path}` is a binary file (NUL byte at offset {offset})")]
-    Binary { path: String, offset: usize },
-    #[error("`{path}` is not valid UTF-8 (first bad byte at offset {offset})")]
-    NotUtf8 { path: String, offset: usize },
-    #[error("`{path}` has {bytes} bytes, more than the limit of {limit}")]
-    TooLarge {
-        path: String,
-        bytes: u64,
-        limit: u64,
-    },
     /// The call cannot be read, or its edit not be placed.
     #[error(transparent)]
     Call(#[from] aiex_tool_calls::Error),
@@ -67,12 +33,6 @@ pub enum Error {
     Stale { path: String },
     #[error("the sandbox has no program `{program}`")]
     ProgramNotLent { program: String },
-    #[error("the project is not in a Git repository")]
-    NoRepository,
-    #[error("Git is older than 2.31")]
-    GitTooOld,
-    #[error("Git failed: {said}")]
-    Git { said: String },
     /// The code graph cannot answer, or refuses a refactoring.
     #[error("{said}")]
     Analysis { said: String },
@@ -89,11 +49,6 @@ pub enum Error {
     Unfetched { said: String },
     #[error("{reason}")]
     Background {
-        reason: String,
-        remedy: &'static str,
-    },
-    #[error("no sandbox: {reason}")]
-    NoSandbox {
         reason: String,
         remedy: &'static str,
     },
@@ -127,9 +82,6 @@ pub enum Error {
     /// Never recorded: the call is prepared again.
     #[error("the change was not applied: something else keeps modifying its files")]
     Outdated,
-    /// Whoever asked does not want it any more.
-    #[error("it was cancelled")]
-    Cancelled,
     /// The outcome was recorded so long ago that only the fact remains.
     #[error("tool call `{call_id}` ran long ago; its result is no longer kept")]
     Forgotten { call_id: String },
@@ -140,51 +92,21 @@ pub enum Error {
     RecoveryConflict { path: String },
     #[error("the log of executed tool calls, `{file}`, is damaged at byte {offset}")]
     LedgerDamaged { file: String, offset: u64 },
-    #[error("{what}: {source}")]
-    Io { what: String, source: io::Error },
 }
 
 impl Error {
     /// Wraps an I/O error with what was attempted.
     pub(crate) fn io(what: impl Into<String>, source: impl Into<io::Error>) -> Self {
-        Self::Io {
-            what: what.into(),
-            source: source.into(),
-        }
+        ProjectError::io(what, source).into()
     }
 
     /// Says what to do next, in one line.
-    #[allow(clippy::too_many_lines, reason = "a flat list, one arm for each error")]
     pub fn hint(&self) -> &'static str {
         match self {
-            Self::PathRefused {
-                reason: "it is absolute" | "it contains `..`",
-                ..
-            } => {
-                "give a path relative to the project root, like lib/app.ex, or an absolute one in a folder of read_outside; to read elsewhere, use run_command with the need `folder PATH`"
-            }
-            Self::PathRefused { .. } => "give a path relative to the project root, like lib/app.ex",
-            Self::Escape { .. } => {
-                "name the real file inside the project; links and `..` are not followed"
-            }
-            Self::Protected { .. } => {
-                ".git and .aiex files cannot be edited with this tool; change another file"
-            }
-            Self::ReadOnly { .. } => {
-                "only the project root is writable; copy the file inside first"
-            }
-            Self::Restricted { .. } => "do without this file, or ask whoever set the rule",
-            Self::Unenforceable { .. } => "use bubblewrap, and rules that name whole directories",
-            Self::HardLinked { .. } => "replace the hard link with a copy, then try again",
-            Self::Missing { .. } | Self::Misnamed { .. } => "list_files shows what exists",
+            Self::Project(error) => error.hint(),
+            Self::Sandbox(error) => error.hint(),
+            Self::Misnamed { .. } => "list_files shows what exists",
             Self::Exists { .. } => "use edit_file, or write_file with expected_hash",
-            Self::Unreadable { .. } => "ask the owner of the file for access",
-            Self::NotRegular { .. } => "name a regular file; list_files lists a directory",
-            Self::NotDirectory { .. } => "name a directory",
-            Self::Binary { .. } | Self::NotUtf8 { .. } => {
-                "only text files can be read, and only UTF-8 files can be edited"
-            }
-            Self::TooLarge { .. } => "work on a smaller file, or split this one",
             Self::Call(error) => error.hint(),
             Self::Stale { .. } => "read the file again and base the change on its current text",
             Self::Unseen { .. } => {
@@ -194,9 +116,6 @@ impl Error {
                 "commands get the programs on the user's PATH, except shims; call a program of the project by its path, \
                  or add its directory to read_outside in config.toml"
             }
-            Self::NoRepository => "continue without Git, or run `git init` in a terminal",
-            Self::GitTooOld => "upgrade Git; until then use run_command, which asks first",
-            Self::Git { .. } => "check the revision and the path; `status` shows the branch",
             Self::Analysis { .. } => "if you meant other code, find its name with search_text",
             Self::NoSuchModule { .. } => {
                 "use query_code for the project's own modules; search_text with the path `deps` finds generated ones"
@@ -206,7 +125,6 @@ impl Error {
                 "use read_docs, which works offline, or add the host to `connect` in an `allow` rule of the policy"
             }
             Self::Unfetched { .. } => "check the address",
-            Self::NoSandbox { remedy, .. } => remedy,
             Self::Toolchain { .. } => {
                 "see that `mix --version` works in the project; where Elixir lives in a container: \
                  aiex create grant prefix docker compose exec -T SERVICE"
@@ -224,7 +142,6 @@ impl Error {
             }
             Self::TextGone { .. } => "restore it from version control",
             Self::Outdated => "stop the program that writes these files, then try again",
-            Self::Cancelled => "ask again if you still need it",
             Self::Forgotten { .. } => "read the project's current files instead",
             Self::RecoveryConflict { .. } => {
                 "read the file again and repeat the change on its current text"
@@ -232,31 +149,19 @@ impl Error {
             Self::LedgerDamaged { .. } => {
                 "check the disk, then move that file aside; earlier tool calls will not be recognised as already run"
             }
-            Self::Io { source, .. }
-                if source.raw_os_error() == Some(rustix::io::Errno::MFILE.raw_os_error()) =>
-            {
-                "raise the limit of open files with `ulimit -n`, then try again"
-            }
-            Self::Io { .. } => "check the disk and the permissions, then try again",
         }
     }
 
     /// Tells a refusal of the boundary or policy from a plain failure.
     pub fn status(&self) -> ToolStatus {
         match self {
-            Self::PathRefused { .. }
-            | Self::Escape { .. }
-            | Self::Protected { .. }
-            | Self::ReadOnly { .. }
-            | Self::Restricted { .. }
-            | Self::Unenforceable { .. }
-            | Self::HardLinked { .. }
+            Self::Project(error) if error.is_refusal() => ToolStatus::Denied,
+            Self::Sandbox(_)
             | Self::Ungranted { .. }
             | Self::NeedRefused { .. }
             | Self::Blocked { .. }
             | Self::HostUnlisted { .. }
-            | Self::Toolchain { .. }
-            | Self::NoSandbox { .. } => ToolStatus::Denied,
+            | Self::Toolchain { .. } => ToolStatus::Denied,
             _ => ToolStatus::Failed,
         }
     }
@@ -265,8 +170,20 @@ impl Error {
 /// Short for results of this crate.
 pub type Result<T> = std::result::Result<T, Error>;
 
-impl From<Error> for aiex_verification::obstacles::Blocked {
+impl From<Error> for aiex_verify::obstacles::Blocked {
     fn from(error: Error) -> Self {
         Self::new(error.to_string(), error.hint())
+    }
+}
+
+impl From<SandboxError> for Error {
+    /// Unwraps an error of the project, so that callers find a cancellation or an I/O error in one place.
+    fn from(error: SandboxError) -> Self {
+        match error {
+            SandboxError::Project(error) => Self::Project(error),
+            SandboxError::NoSandbox { .. } | SandboxError::Unenforceable { .. } => {
+                Self::Sandbox(error)
+            }
+        }
     }
 }

@@ -45,36 +45,34 @@ use std::{
     },
 };
 
+use aiex_project::{Cancellation, FileRules, Lock, ProjectError, Workspace};
+use aiex_sandbox::{Finished, Job, Sandbox, SandboxSite, Tier, output_sanitizing::bounded};
 use aiex_tool_calls::{Effect, Evaluate, Tool, ToolSpec, effect_of, specs};
 
 use crate::{
-    BackgroundCommands, Cancellation, CodeAnalysis, Grant, SyntaxCheck, ToolCall, ToolOutcome,
+    BackgroundCommands, CodeAnalysis, Grant, SyntaxCheck, ToolCall, ToolOutcome,
     access_log::AccessLog,
-    allowed_roots::Workspace,
     compiled_modules::ReadFiles,
     content_store::Contents,
     database_numbers::DatabaseNumbers,
     error::{Error, Result},
-    file_rules::FileRules,
     ledger::{CallKey, CallRecord, Intent, Ledger},
-    lock::Lock,
     policy::Policy,
-    sandbox::{Finished, Job, Sandbox, SandboxSite, Tier},
     toolchain::Toolchain,
 };
-use aiex_verification::output_sanitizing::bounded;
+use commands::{Copy, TrialVm, TurnMemory, check};
+use outcome_builder::OutcomeBuilder;
+use read_list_search::read;
+
 pub(crate) use background_writes::BackgroundWrites;
 pub use commands::{
     CheckupLine, GitUndo, GuestWork, Hook, HookAnswer, HookEvent, HookReport, ProjectGit,
     Requested, ServerLaunch, shell_line,
 };
-use commands::{Copy, TrialVm, TurnMemory, check};
 pub(crate) use commands::{EvaluationVm, ProjectVm};
 pub(crate) use ignored_files::IgnoredFiles;
-use outcome_builder::OutcomeBuilder;
 pub use prepared_call::{PreparedCall, planned_changes};
 pub use private_files::may_hold_secrets;
-use read_list_search::read;
 
 /// Locks for call ids; two ids of one lock wait for each other, which is rare and harmless.
 const CALL_LOCKS: u64 = 1024;
@@ -178,10 +176,11 @@ impl Executor {
         let workspace = Workspace::open(&config.project_root, &policy.outside, &policy.hidden)?;
         config.project_root = workspace.project().location().to_owned();
         if config.project_root.starts_with(&config.state_dir) {
-            return Err(Error::PathRefused {
+            return Err(ProjectError::PathRefused {
                 path: config.project_root.display().to_string(),
                 reason: "it is internal to aiex",
-            });
+            }
+            .into());
         }
         create_private(&config.state_dir.join("calls"))?;
         let executor = Self {
@@ -430,7 +429,11 @@ impl Executor {
                 bubblewrap: bubblewrap.as_deref(),
                 variables: &self.config.variables,
             };
-            Sandbox::prove(&site, &self.config.policy, self.cancellation.clone())
+            Sandbox::prove(
+                &site,
+                &self.config.policy.for_sandbox(),
+                self.cancellation.clone(),
+            )
         })
     }
 

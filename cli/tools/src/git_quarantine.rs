@@ -10,14 +10,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use aiex_project::{file_copy::copy_file, listing::names};
+use aiex_sandbox::{Access, Job, Mount};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    build_seed::names,
-    file_copy::copy_file,
-    git_words::has,
-    sandbox::{Access, Job, Mount},
-};
+use crate::git_words::has;
 
 const COPY: &str = "git";
 /// Written last, so it says that the copy is whole.

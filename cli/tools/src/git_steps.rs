@@ -10,9 +10,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use aiex_project::{digest::parts_hash, listing::names};
 use serde::{Deserialize, Serialize};
 
-use crate::{build_seed::names, digest::parts_hash, git_quarantine::hash, git_tips::GitTips};
+use crate::{git_quarantine::hash, git_tips::GitTips};
 
 const DIRECTORY: &str = "git-steps";
 /// Written last, so it says that the step is whole.

@@ -16,13 +16,12 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
+use aiex_project::{Lock, digest::parts_hash};
 use serde::{Deserialize, Serialize};
 
 use crate::{
     ToolOutcome,
-    digest::parts_hash,
     error::{Error, Result},
-    lock::Lock,
 };
 use index::{CallStage, Index, IndexEntry, Spot};
 use line::{LedgerLine, RecordKind};

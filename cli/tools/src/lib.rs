@@ -4,23 +4,16 @@
 //! relays for commands.
 
 mod access_log;
-mod allowed_roots;
 mod background_commands;
 mod build_seed;
-mod cancellation;
-mod clock;
 mod code_analysis_trait;
 mod compiled_modules;
-mod confined_directory;
 mod content_store;
 mod database_numbers;
-mod digest;
 mod egress;
 mod error;
 mod executor;
 mod fake_environment;
-mod file_copy;
-mod file_rules;
 mod git_directory;
 mod git_events;
 mod git_quarantine;
@@ -30,19 +23,12 @@ mod git_steps;
 mod git_tips;
 pub mod images;
 mod ledger;
-mod lock;
-mod mixfile;
-mod path;
 mod policy;
-pub mod sandbox;
 mod search;
 mod test_options;
 mod test_report;
-mod text_stream;
 mod toolchain;
-mod tree_watch;
 mod unmerged_commits;
-mod walk;
 
 pub use aiex_checkpoints::BaseTree;
 use aiex_tool_calls::git_words;
@@ -51,16 +37,19 @@ pub use aiex_contract::{
     FileAccess, GrantRule, Obstacle, PathRule, PutBack, Restrictions, StepStatus, ToolCall,
     ToolOutcome, ToolStatus, UNCHANGED, Verdict, VerdictOutcome, VerdictStep,
 };
-pub use aiex_verification::{
-    FileChange, Grant, SyntaxCheck, SyntaxProblem, VerdictPurpose, blame::is_refused_option,
-    describe, migrations::Rehearsal, output_sanitizing::OUTPUT_BYTES_MAX, suite_projects,
-    test_changes::TestChangeRule,
+pub use aiex_project::{
+    Cancellation, OutsideDirectory, PATH_BYTES_MAX, ProjectError, Root, SCRATCH, TEXT_BYTES_MAX,
+    TextFile, TreeWatch, WorkspacePath,
 };
-pub use allowed_roots::SCRATCH;
+pub use aiex_sandbox::{
+    self as sandbox, CommandLimits, Grant, output_sanitizing::OUTPUT_BYTES_MAX,
+};
+pub use aiex_verify::{
+    FileChange, SyntaxCheck, SyntaxProblem, VerdictPurpose, blame::is_refused_option, describe,
+    migrations::Rehearsal, suite_projects, test_changes::TestChangeRule,
+};
 pub use background_commands::BackgroundCommands;
-pub use cancellation::Cancellation;
 pub use code_analysis_trait::{BuildFacts, CodeAnalysis, PlannedRefactoring, SourceTexts};
-pub use confined_directory::{Root, TEXT_BYTES_MAX, TextFile};
 pub use egress::Tunnel;
 pub use error::{Error, Result};
 pub use executor::{
@@ -69,11 +58,8 @@ pub use executor::{
     planned_changes, shell_line,
 };
 pub use git_directory::{main_checkout, other_worktrees};
-pub use path::{PATH_BYTES_MAX, WorkspacePath};
-pub use policy::{Attendance, OutsideDirectory, Policy, SharedRepository};
-pub use sandbox::CommandLimits;
+pub use policy::{Attendance, Policy, SharedRepository};
 pub use test_options::{Echo, TestOptions};
-pub use tree_watch::TreeWatch;
 pub use unmerged_commits::UnmergedCommits;
 
 /// The directory of the test maps, in the state directory.

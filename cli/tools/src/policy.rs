@@ -2,12 +2,11 @@
 
 use std::{path::PathBuf, time::Duration};
 
+use aiex_project::OutsideDirectory;
+use aiex_sandbox::{CommandLimits, SandboxPolicy, Tier};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    Grant,
-    sandbox::{CommandLimits, Tier},
-};
+use crate::Grant;
 
 /// The boundary around one project.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,15 +68,6 @@ pub enum Attendance {
     Asked,
 }
 
-/// One allowed place outside the project.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct OutsideDirectory {
-    pub path: PathBuf,
-    #[serde(default)]
-    pub writable: bool,
-}
-
 /// The main checkout of a worktree.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SharedRepository {
@@ -96,6 +86,16 @@ impl Policy {
             Grant::Prefix(words) => Some(words.as_slice()),
             _ => None,
         })
+    }
+
+    /// Returns the settings that choose and limit the sandbox.
+    pub(crate) fn for_sandbox(&self) -> SandboxPolicy {
+        SandboxPolicy {
+            tier: self.sandbox,
+            allow_unsandboxed: self.allow_unsandboxed,
+            prefix: self.prefix().map(<[String]>::to_vec),
+            limits: self.limits,
+        }
     }
 
     pub(crate) fn tests_limit(&self) -> Duration {

@@ -2,18 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use aiex_project::{ProjectError, Root, TEXT_BYTES_MAX, TextStream, WorkspacePath};
+use aiex_sandbox::output_sanitizing::floor_boundary;
 use globset::GlobMatcher;
 use grep_matcher::Matcher as _;
 use grep_regex::{RegexMatcher, RegexMatcherBuilder};
 use grep_searcher::{Searcher, SearcherBuilder, Sink, SinkContext, SinkMatch};
 
-use crate::{
-    confined_directory::{Root, TEXT_BYTES_MAX},
-    error::{Error, Result},
-    path::WorkspacePath,
-    text_stream::TextStream,
-};
-use aiex_verification::output_sanitizing::floor_boundary;
+use crate::error::{Error, Result};
 
 /// Longest part of a matching line that is shown, in characters.
 const LINE_CHARS_MAX: usize = 300;
@@ -203,9 +199,9 @@ impl TextSearch {
         let reason = match TextStream::open(root, path) {
             Ok(text) => return Some(text),
             // the policy's remark names the first; the second is gone since the walk
-            Err(Error::Restricted { .. } | Error::Missing { .. }) => return None,
-            Err(Error::Binary { .. }) => SkipReason::Binary,
-            Err(Error::TooLarge { .. }) => SkipReason::TooLarge,
+            Err(ProjectError::Restricted { .. } | ProjectError::Missing { .. }) => return None,
+            Err(ProjectError::Binary { .. }) => SkipReason::Binary,
+            Err(ProjectError::TooLarge { .. }) => SkipReason::TooLarge,
             Err(_) => SkipReason::Unreadable,
         };
         self.skip(reason, path);

@@ -2,7 +2,7 @@
 
 use std::{fmt, path::PathBuf, sync::Arc};
 
-use crate::WorkspacePath;
+use aiex_project::WorkspacePath;
 
 #[derive(Debug, Clone, Default)]
 pub struct TestOptions {

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use aiex_sandbox::output_sanitizing::{clip, floor_boundary, without_controls};
 use aiex_tool_calls::{RunStatus, TestReport, TestResult, TestRun};
 use serde::Deserialize;
-
-use aiex_verification::output_sanitizing::{clip, floor_boundary, without_controls};
 
 /// The ExUnit formatter that a run loads beside the project, `project_vm/result_lines.exs`.
 pub(crate) const FORMATTER_MODULE: &str = "Aiex.ResultLines";

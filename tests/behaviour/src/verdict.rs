@@ -9,7 +9,7 @@ use aiex_analysis::CodeGraph;
 use aiex_analysis::refactor::{Refactoring, Request, plan};
 
 /// What the compiler says of calls that fail when they run, and of callbacks that are missing. Aiex puts a change back
-/// that brings one; see `cli/verification/src/warnings.rs`.
+/// that brings one; see `cli/verify/src/warnings.rs`.
 const BREAKS: [&str; 7] = [
     " is undefined or private",
     " is undefined (module ",

@@ -8,7 +8,7 @@ use crate::Bench;
 use crate::distribution::median;
 use crate::report::{Goal, Line, Report};
 use aiex_analysis::{ChunkKind, analyze_file};
-use aiex_verification::{inputs::Input, mirrored_test};
+use aiex_verify::{inputs::Input, mirrored_test};
 use anyhow::{Context, Result, ensure};
 use checkout::Checkout;
 use rand::{SeedableRng, rngs::StdRng, seq::IndexedRandom};

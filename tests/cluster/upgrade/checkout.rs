@@ -3,7 +3,7 @@
 use super::files::{KEEP, RELEASED};
 use super::{earlier, earlier_minor};
 use aiex_tests::{CommandLine, Node, copy_tree, mix_project, run_to_end};
-use aiex_verification::test_map::TestMap;
+use aiex_verify::test_map::TestMap;
 use anyhow::{Context, Result, ensure};
 use std::fs;
 use std::path::Path;

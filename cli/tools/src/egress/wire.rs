@@ -8,10 +8,10 @@ use std::{
 };
 
 use aiex_destination::{Destination, addresses};
+use aiex_project::Cancellation;
 use rustix::event::{PollFd, PollFlags, poll};
 
 use super::Served;
-use crate::Cancellation;
 
 /// Time for one address to answer, and addresses tried.
 const DIAL_LIMIT: Duration = Duration::from_secs(5);

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use aiex_project::{Lock, digest::parts_hash};
 use aiex_tool_calls::{Tool, edit::Grade};
 
 use super::{
@@ -16,10 +17,8 @@ use crate::{
     ToolOutcome,
     access_log::AccessLog,
     content_store::Keep,
-    digest::parts_hash,
     error::{Error, Result},
     ledger::{CallKey, IntendedFile, Intent},
-    lock::Lock,
 };
 
 impl Executor {
@@ -36,7 +35,7 @@ impl Executor {
                 Err(error) => return Ok(OutcomeBuilder::error(&error, trail)),
             };
             if let Err(cancelled) = self.cancellation.check() {
-                return Ok(OutcomeBuilder::error(&cancelled, trail));
+                return Ok(OutcomeBuilder::error(&cancelled.into(), trail));
             }
             if let Some(refactoring) = &plan.refactoring {
                 terms.claim.clone_from(&refactoring.claim);
@@ -165,7 +164,7 @@ impl Executor {
             });
         }
         let Some(to) = to else {
-            return place.root.remove_file(&place.path);
+            return Ok(place.root.remove_file(&place.path)?);
         };
         let text = self
             .contents
@@ -174,12 +173,12 @@ impl Executor {
                 path: path.to_owned(),
             })?;
         let temporary = format!(".aiex-{}.tmp", &parts_hash(&[key.id(), path])[..32]);
-        place.root.write_text(
+        Ok(place.root.write_text(
             &place.path,
             &text,
             present.map(|file| file.owner),
             &temporary,
-        )
+        )?)
     }
 }
 

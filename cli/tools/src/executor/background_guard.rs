@@ -8,7 +8,9 @@ use std::{
 };
 
 use aiex_contract::{BY_COMMAND_ALONE, DURING_COMMAND, Writers};
+use aiex_project::Root;
 use aiex_project_files::is_fetched_or_built;
+use aiex_sandbox::Masks;
 
 use super::{
     Executor,
@@ -17,7 +19,7 @@ use super::{
     inner_repositories::{InnerRepositories, search},
     inner_settings::InnerSettings,
 };
-use crate::{Root, ToolOutcome, sandbox::Masks};
+use crate::ToolOutcome;
 
 /// Made before the command starts.
 pub(super) struct BackgroundGuard {

@@ -4,17 +4,15 @@ use std::{collections::BTreeSet, path::PathBuf};
 
 use aiex_checkpoints::{Checkpoints, Config, Error, ObjectId, TakeBackScope, WorkStep};
 use aiex_contract::Writers;
+use aiex_project::clock::today_ms;
+use aiex_sandbox::{BackgroundProcess, WriteWatch};
 use serde::{Deserialize, Serialize};
 
 use super::{
     background_guard::BackgroundGuard, forbidden_files::Breaches, ignored_files::IgnoredFiles,
     session_record::SessionRecord,
 };
-use crate::{
-    ToolOutcome,
-    clock::today_ms,
-    sandbox::{BackgroundProcess, WriteWatch},
-};
+use crate::ToolOutcome;
 
 /// The commands whose writes are not all recorded yet.
 #[derive(Default)]

@@ -10,7 +10,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use crate::clock::today_s;
+use aiex_project::clock::today_s;
 
 /// Directories of one search.
 pub(super) const DIRECTORIES_MAX: usize = 200_000;

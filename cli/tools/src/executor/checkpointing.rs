@@ -9,12 +9,11 @@ use aiex_checkpoints::{
 use aiex_contract::{
     BY_COMMAND_ALONE, DURING_COMMAND, FileAccess, IGNORED_KEPT, NO_COPY_KEPT, Need, PlannedEffect,
 };
+use aiex_project::clock::today_ms;
 use aiex_tool_calls::{Commit, Effect, Evaluate, FetchPage, RunTests, Tool, effect_of, headline};
 
 use super::{Executor, PreparedCall, session_record::SessionRecord};
-use crate::{
-    FileChange, ToolCall, ToolOutcome, Verdict, VerdictOutcome, clock::today_ms, ledger::CallKey,
-};
+use crate::{FileChange, ToolCall, ToolOutcome, Verdict, VerdictOutcome, ledger::CallKey};
 
 /// Access records of one command for kept files, and for lost ones.
 const RECORDED_MAX: usize = 100;

@@ -3,6 +3,7 @@
 //! Sources are read for each call, as they are then and under its restrictions.
 
 use aiex_contract::ClosedFiles;
+use aiex_project::{ProjectError, WalkFilter, WorkspacePath, walk};
 use aiex_tool_calls::{QueryCode, ReadDocs, Refactor};
 
 use super::Executor;
@@ -10,8 +11,6 @@ use crate::{
     CodeAnalysis, PlannedRefactoring, SourceTexts,
     access_log::AccessLog,
     error::{Error, Result},
-    path::WorkspacePath,
-    walk::{WalkFilter, walk},
 };
 
 /// Code, and the texts that may name it.
@@ -169,7 +168,7 @@ impl Executor {
         for path in &found.files {
             match root.read_text(path) {
                 Ok(file) => drop(sources.texts.insert(path.to_string(), file.content)),
-                Err(Error::Restricted { .. }) => {}
+                Err(ProjectError::Restricted { .. }) => {}
                 Err(_) => sources.unread.push(path.to_string()),
             }
         }

@@ -55,12 +55,18 @@ mod verification;
 mod warm_up;
 mod worktrees;
 
-use std::path::Path;
-use std::sync::{MutexGuard, PoisonError};
-use std::time::Duration;
+use std::{
+    path::Path,
+    sync::{MutexGuard, PoisonError},
+    time::Duration,
+};
 
 use aiex_contract::{ExtraAccess, Need, Writers};
+use aiex_graph::mix_file::read_mix_file;
+use aiex_project::{Lock, WorkspacePath};
+use aiex_sandbox::{Access, Finished, Job, Mount, Tier, WriteWatch, output_sanitizing::clip};
 use aiex_tool_calls::RunCommand;
+use aiex_verify::obstacles;
 
 use super::{Executor, outcome_builder::OutcomeBuilder};
 use crate::{
@@ -68,18 +74,15 @@ use crate::{
     access_log::AccessLog,
     error::{Error, Result},
     ledger::{CallKey, Intent},
-    lock::Lock,
-    path::WorkspacePath,
-    sandbox::{Access, Finished, Job, Mount, Tier, WriteWatch},
 };
-use aiex_graph::mix_file::read_mix_file;
-use aiex_verification::obstacles;
-use aiex_verification::output_sanitizing::clip;
 use changed_files::{Effects, Sources};
-pub use checkup::CheckupLine;
 use command_history::CommandHistory;
-pub(crate) use evaluation::EvaluationVm;
 use exchange::Exchange;
+use sandbox_job_builder::Start;
+use unasked_commands::Refusals;
+
+pub use checkup::CheckupLine;
+pub(crate) use evaluation::EvaluationVm;
 pub use git_undo::GitUndo;
 pub use guest_work::GuestWork;
 pub use hook_answers::{HookAnswer, HookReport};
@@ -88,10 +91,8 @@ pub use hook_selection::{Hook, HookEvent};
 pub(crate) use mix::ProjectVm;
 pub(super) use project_copy::Copy;
 pub use read_git::ProjectGit;
-use sandbox_job_builder::Start;
 pub use server::ServerLaunch;
 pub(super) use trial_vm::TrialVm;
-use unasked_commands::Refusals;
 pub(super) use unasked_commands::{DATABASE_AT_STAKE, is_meant_for_database};
 pub use verification::Requested;
 pub(super) use verification::{MixFormatter, TurnMemory};
@@ -246,8 +247,8 @@ impl Executor {
         }
         let name = format!(
             "{}output-{:.8}.txt",
-            crate::SCRATCH,
-            crate::digest::content_hash(&text)
+            aiex_project::SCRATCH,
+            aiex_project::digest::content_hash(&text)
         );
         let kept = self.workspace.place(&name).and_then(|place| {
             place

@@ -2,14 +2,11 @@
 
 use std::borrow::Cow;
 
+use aiex_project::{ResolvedPath, digest::content_hash};
 use aiex_tool_calls::{ByteRanges, EditFiles, NewText, edit::Change};
 
 use super::Executor;
-use crate::{
-    allowed_roots::ResolvedPath,
-    digest::content_hash,
-    error::{Error, Result},
-};
+use crate::error::{Error, Result};
 
 impl Executor {
     /// Writes it out, and names the version of the file that it is based on.

@@ -1,5 +1,6 @@
 //! Tools that another program carries out. They get what commands get: one run for each id.
 
+use aiex_project::Lock;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 use super::{
@@ -12,7 +13,6 @@ use crate::{
     access_log::AccessLog,
     error::Result,
     ledger::{CallKey, CallRecord, Intent},
-    lock::Lock,
 };
 
 impl Executor {

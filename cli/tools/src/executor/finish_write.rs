@@ -1,18 +1,20 @@
 //! The end of a write: its files are changed; now it is verified, put back if it was asked to prove itself and does
 //! not, and answered. An interrupted end begins again from the ledger.
 
+use aiex_project::{
+    Lock,
+    digest::{content_hash, short},
+};
 use aiex_tool_calls::{Terms, edit::unified_diff};
+use aiex_verify::failure;
 
 use super::{Executor, apply::no_write, outcome_builder::OutcomeBuilder};
 use crate::{
     FileChange, PutBack, ToolOutcome, ToolStatus, UNCHANGED, Verdict,
     access_log::AccessLog,
-    digest::{content_hash, short},
     error::Result,
     ledger::{CallKey, IntendedFile, Intent},
-    lock::Lock,
 };
-use aiex_verification::failure;
 
 impl Executor {
     /// Verifies what was written and makes the answer.
@@ -35,7 +37,7 @@ impl Executor {
         }
 
         self.note_ignore_rules(&changes);
-        let is_scratch = matches!(intent, Intent::Write { files, .. } if files.iter().all(|file| file.path.starts_with(crate::SCRATCH)));
+        let is_scratch = matches!(intent, Intent::Write { files, .. } if files.iter().all(|file| file.path.starts_with(aiex_project::SCRATCH)));
         let verdict = (!terms.unverified && !is_scratch)
             .then(|| self.verify_edit(&changes, terms, &mut trail));
         let reason = match &verdict {
@@ -109,7 +111,7 @@ impl Executor {
             });
         }
         changes.iter().for_each(|it| self.note_change(it));
-        changes.retain(|change| !change.path.starts_with(crate::SCRATCH));
+        changes.retain(|change| !change.path.starts_with(aiex_project::SCRATCH));
         (output, changes)
     }
 
@@ -159,7 +161,7 @@ fn answer(
     trail: AccessLog,
 ) -> ToolOutcome {
     if let Some(verdict) = verdict.as_ref().filter(|it| it.applies()) {
-        output.push_str(&aiex_verification::describe(verdict));
+        output.push_str(&aiex_verify::describe(verdict));
     }
     OutcomeBuilder::with(ToolStatus::Ok, output, trail, changes, verdict)
 }
@@ -168,7 +170,7 @@ fn answer(
 fn put_back(reason: &str, verdict: Option<Verdict>, trail: AccessLog) -> ToolOutcome {
     let told = verdict
         .as_ref()
-        .map(aiex_verification::describe)
+        .map(aiex_verify::describe)
         .unwrap_or_default();
     let output = PutBack::Done(reason).line() + &told;
     OutcomeBuilder::with(ToolStatus::Failed, output, trail, Vec::new(), verdict)

@@ -3,10 +3,11 @@
 use std::{collections::BTreeSet, path::Path};
 
 use aiex_contract::RULE_FILE_NAMES;
+use aiex_project::WorkspacePath;
+use aiex_sandbox::output_sanitizing::clip;
 
 use super::Executor;
-use crate::{ToolOutcome, ToolStatus, access_log::AccessLog, path::WorkspacePath};
-use aiex_verification::output_sanitizing::clip;
+use crate::{ToolOutcome, ToolStatus, access_log::AccessLog};
 
 const RULES_BYTES_MAX: usize = 12 << 10;
 /// Further ones come with a later call.

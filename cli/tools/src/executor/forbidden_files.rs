@@ -6,14 +6,14 @@ use std::{
 };
 
 use aiex_contract::Restrictions;
+use aiex_project::FileRules;
+use aiex_sandbox::{Masks, SandboxError, Tier};
 
 use super::Executor;
 use crate::{
     FileAccess, ToolOutcome,
     access_log::AccessLog,
     error::{Error, Result},
-    file_rules::FileRules,
-    sandbox::{Masks, Tier},
 };
 
 /// Forbidden files that are named at a time.
@@ -53,14 +53,19 @@ impl ForbiddenFiles {
         }
         // a verdict under the policy needs its closed sources to look empty
         if self.rules.are_binding && !self.can_move_mounts {
-            return Err(Error::Unenforceable {
+            return Err(SandboxError::Unenforceable {
                 reason: format!(
                     "rules about files need bubblewrap, and the sandbox is `{}`",
                     self.tier.name()
                 ),
-            });
+            }
+            .into());
         }
-        Masks::find(tree, self.own.clone(), &self.rules.restrictions)
+        Ok(Masks::find(
+            tree,
+            self.own.clone(),
+            &self.rules.restrictions,
+        )?)
     }
 
     /// An error for each that came or went since `before`. `counts` gets its path from the project's top.
@@ -88,6 +93,7 @@ impl ForbiddenFiles {
         itself
             .and_then(|()| self.rules.check_write(&place.join("*")))
             .err()
+            .map(Error::from)
     }
 
     /// Unreadable files never reach a worker, which itself puts unwritable ones back.
@@ -110,12 +116,12 @@ impl ForbiddenFiles {
         };
         match none.differences(&found).into_iter().find(has_content) {
             None => Ok(Masks::default()),
-            Some(place) => Err(Error::Unenforceable {
+            Some(place) => Err(SandboxError::Unenforceable {
                 reason: format!(
                     "the policy forbids reading {}, but the worker's pod cannot hide it; run aiex take session, then aiex send session",
                     place.display()
                 ),
-            }),
+            }.into()),
         }
     }
 }

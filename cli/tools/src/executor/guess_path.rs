@@ -1,11 +1,9 @@
 //! The file that a path means which names none: `cart.ex` for `lib/cart.ex`, `Shop.Cart` for the file of the module.
 
+use aiex_project::{ProjectError, WalkFilter, WorkspacePath, walk};
+
 use super::Executor;
-use crate::{
-    error::{Error, Result},
-    path::WorkspacePath,
-    walk::{WalkFilter, walk},
-};
+use crate::error::{Error, Result};
 
 /// Paths alike in this many of a hundred letters are taken for one and its slip.
 const ALIKE_PERCENT_MIN: usize = 60;
@@ -14,7 +12,7 @@ impl Executor {
     /// Gives the only file that a path can mean.
     ///
     /// # Errors
-    /// [`Error::Misnamed`] with a path much like it, else [`Error::Missing`].
+    /// [`Error::Misnamed`] with a path much like it, else [`ProjectError::Missing`].
     pub(super) fn meant_file(&self, path: String) -> Result<String> {
         let root = self.workspace.project();
         let files = walk(root, &WorkspacePath::root(), WalkFilter::Sources)?.files;
@@ -37,7 +35,7 @@ impl Executor {
                 path,
                 nearest: nearest.to_string(),
             }),
-            _ => Err(Error::Missing { path }),
+            _ => Err(ProjectError::Missing { path }.into()),
         }
     }
 }

@@ -8,18 +8,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use aiex_verification::obstacles::HostMachine as _;
+use aiex_project::{Root, Walk, WalkFilter, WorkspacePath, walk};
+use aiex_verify::obstacles::HostMachine as _;
 
 use super::{
     Executor,
     built_directories::{BuiltDirectories, DIRECTORIES_MAX},
 };
-use crate::{
-    Root,
-    git_setup::GitSetup,
-    path::WorkspacePath,
-    walk::{Walk, WalkFilter, walk},
-};
+use crate::git_setup::GitSetup;
 
 pub(super) const NOT_SEARCHED: &str =
     "the project has too many files to search it for new Git hooks";

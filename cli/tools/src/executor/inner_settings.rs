@@ -6,11 +6,10 @@
 use std::{collections::BTreeMap, os::unix::fs::MetadataExt as _, path::Path};
 
 use aiex_contract::{Writers, path_matches};
+use aiex_project::{Root, TextFile, Walk, WorkspacePath};
 
 use super::agent_settings::{ASIDE, PLACES, is_agent_setting, is_put_aside, rename_aside};
-use crate::{
-    FileChange, Root, confined_directory::TextFile, error::Result, path::WorkspacePath, walk::Walk,
-};
+use crate::{FileChange, error::Result};
 
 const NOT_SEARCHED: &str = "the project has too many files to search it for agents' settings";
 /// Of all texts that are kept to be put back.
@@ -121,8 +120,9 @@ impl InnerSettings {
     }
 
     fn restore(&self, file: &WorkspacePath, text: &TextFile) -> Result<()> {
-        self.project
-            .write_text(file, &text.content, Some(text.owner), ".aiex-setting.tmp")
+        Ok(self
+            .project
+            .write_text(file, &text.content, Some(text.owner), ".aiex-setting.tmp")?)
     }
 
     fn is_setting(&self, file: &WorkspacePath) -> bool {

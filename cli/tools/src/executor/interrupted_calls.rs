@@ -2,12 +2,13 @@
 
 use std::fs;
 
+use aiex_project::Lock;
+
 use super::Executor;
 use crate::{
     ToolCall, ToolOutcome,
     error::Result,
     ledger::{CallKey, CallRecord, IntendedFile, Intent},
-    lock::Lock,
 };
 
 impl Executor {

@@ -1,7 +1,8 @@
 //! Puts outcomes together, each within its bounds.
 
+use aiex_sandbox::output_sanitizing::bounded;
+
 use crate::{FileChange, ToolOutcome, ToolStatus, Verdict, access_log::AccessLog, error::Error};
-use aiex_verification::output_sanitizing::bounded;
 
 pub(super) struct OutcomeBuilder;
 

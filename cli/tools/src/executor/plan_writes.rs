@@ -2,6 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use aiex_project::{
+    ProjectError, ResolvedPath, TEXT_BYTES_MAX,
+    digest::{content_hash, is_hash, names},
+};
 use aiex_tool_calls::{
     EditFiles, FileRequest, Tool,
     edit::{Applied, Change, Grade, apply, three_way},
@@ -11,9 +15,6 @@ use super::Executor;
 use crate::{
     PlannedRefactoring,
     access_log::AccessLog,
-    allowed_roots::ResolvedPath,
-    confined_directory::TEXT_BYTES_MAX,
-    digest::{content_hash, is_hash, names},
     error::{Error, Result},
 };
 
@@ -199,17 +200,19 @@ impl Executor {
         };
         let bytes = applied.content.len() as u64;
         if bytes > TEXT_BYTES_MAX {
-            return Err(Error::TooLarge {
+            return Err(ProjectError::TooLarge {
                 path: place.shown,
                 bytes,
                 limit: TEXT_BYTES_MAX,
-            });
+            }
+            .into());
         }
         if let Some(offset) = applied.content.bytes().position(|byte| byte == 0) {
-            return Err(Error::Binary {
+            return Err(ProjectError::Binary {
                 path: place.shown,
                 offset,
-            });
+            }
+            .into());
         }
         Ok(PlannedFile {
             path: place.shown,

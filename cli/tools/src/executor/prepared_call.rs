@@ -506,6 +506,6 @@ impl Executor {
     /// Says why no command can start here.
     fn check_sandbox(&self) -> Result<()> {
         self.project_masks()?;
-        self.sandbox().check()
+        Ok(self.sandbox().check()?)
     }
 }

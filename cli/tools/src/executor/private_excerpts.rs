@@ -6,9 +6,9 @@
 use std::cell::LazyCell;
 
 use aiex_contract::Restrictions;
+use aiex_project::WorkspacePath;
 
 use super::Executor;
-use crate::path::WorkspacePath;
 
 /// Shorter lines, such as `end`, are in every file and tell nothing.
 const LETTERS_MIN: usize = 4;

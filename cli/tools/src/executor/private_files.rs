@@ -3,16 +3,15 @@
 //! The project's own code still reads them when it is verified or started by Mix, as many applications load `.env`.
 
 use aiex_contract::wildcard_matches;
+use aiex_project::{WalkFilter, WorkspacePath, walk};
 use aiex_project_files::Directory;
 use aiex_tool_calls::{Access, Tool};
-use aiex_verification::obstacles::{GrantStanding, HostMachine};
+use aiex_verify::obstacles::{GrantStanding, HostMachine};
 
 use super::Executor;
 use crate::{
     Attendance, Grant, ToolCall,
     error::{Error, Result},
-    path::WorkspacePath,
-    walk::{WalkFilter, walk},
 };
 
 const SECRET_NAMES: &str = ".env .env.* *.env .envrc .envrc.* .netrc .npmrc .pgpass *.pem *.key *.p12 *.secret.exs secrets.* id_rsa id_ecdsa id_ed25519 credentials.json hex.config";

@@ -2,6 +2,8 @@
 
 use std::io::{self, BufRead, BufReader, Read as _};
 
+use aiex_project::{ProjectError, TextFile, TextStream, WalkFilter, digest::short, walk};
+use aiex_sandbox::output_sanitizing::floor_boundary;
 use aiex_tool_calls::{ListFiles, ReadFile, SearchText};
 use rustix::fs::FileType;
 
@@ -9,15 +11,10 @@ use super::{Executor, outcome_builder::OutcomeBuilder};
 use crate::{
     OUTPUT_BYTES_MAX, ToolOutcome,
     access_log::AccessLog,
-    confined_directory::TextFile,
-    digest::short,
     error::{Error, Result},
     images,
     search::{SkipReason, TextSearch, glob, glob_matches, matcher},
-    text_stream::TextStream,
-    walk::{WalkFilter, walk},
 };
-use aiex_verification::output_sanitizing::floor_boundary;
 
 /// Entries listed unless the call says otherwise, and at most.
 const LIST_DEFAULT: usize = 500;
@@ -64,7 +61,8 @@ impl Executor {
                 .workspace
                 .place(path)
                 .and_then(|place| Ok((place.root.open_file(&place.path)?, place.shown)));
-            let (file, shown) = opened.inspect_err(|error| trail.refused("read", path, error))?;
+            let (file, shown) =
+                opened.inspect_err(|error| trail.refused_file("read", path, error))?;
             let mut bytes = Vec::new();
             std::fs::File::from(file)
                 .take(images::IMAGE_FILE_BYTES_MAX as u64 + 1)
@@ -87,17 +85,19 @@ impl Executor {
             let place = self.workspace.place(path)?;
             let why = match place.root.read_text(&place.path) {
                 Ok(file) => return Ok((OpenText::Editable(file), place.shown)),
-                Err(Error::TooLarge { .. }) => "it is above 4 MiB",
-                Err(Error::NotUtf8 { .. }) => "it is not UTF-8, and is shown converted",
-                Err(Error::Binary { .. }) => "it has NUL bytes, and is shown converted",
+                Err(ProjectError::TooLarge { .. }) => "it is above 4 MiB",
+                Err(ProjectError::NotUtf8 { .. }) => "it is not UTF-8, and is shown converted",
+                Err(ProjectError::Binary { .. }) => "it has NUL bytes, and is shown converted",
                 Err(error) => return Err(error),
             };
             let text = Box::new(TextStream::open(place.root, &place.path)?);
             Ok((OpenText::Streamed(text, why), place.shown))
         };
         let read = match read(&wanted.path) {
-            Err(Error::Missing { path }) => self.meant_file(path).and_then(|path| read(&path)),
-            other => other,
+            Err(ProjectError::Missing { path }) => {
+                self.meant_file(path).and_then(|path| Ok(read(&path)?))
+            }
+            other => other.map_err(Error::from),
         };
         let (file, shown) = read.inspect_err(|error| trail.refused("read", &wanted.path, error))?;
         match file {
@@ -128,7 +128,7 @@ impl Executor {
             .workspace
             .place(start)
             .and_then(|place| Ok((walk(place.root, &place.path, WalkFilter::Sources)?, place)));
-        let (found, place) = found.inspect_err(|error| trail.refused("list", start, error))?;
+        let (found, place) = found.inspect_err(|error| trail.refused_file("list", start, error))?;
         trail.allowed("list", &place.shown, 0);
         let limit = wanted.limit.unwrap_or(LIST_DEFAULT).clamp(1, LIST_MAX);
         let matching: Vec<_> = found
@@ -206,7 +206,7 @@ impl Executor {
             Ok((place.shown, remarks.collect()))
         });
         let (shown, remarks) =
-            searched.inspect_err(|error| trail.refused("search", start, error))?;
+            searched.inspect_err(|error| trail.refused_file("search", start, error))?;
         let files = format!("{} files read", search.files_searched);
         trail.allowed_with("search", &shown, files, search.bytes_searched);
         let mut lines = search.into_lines();

@@ -3,6 +3,8 @@
 use std::{path::PathBuf, sync::Arc};
 
 use aiex_contract::Restrictions;
+use aiex_project::FileRules;
+use aiex_sandbox::{Access, Finished, Job, Masks, Mount};
 
 use super::{
     Executor,
@@ -11,8 +13,6 @@ use super::{
 use crate::{
     ToolCall, ToolOutcome,
     error::{Error, Result},
-    file_rules::FileRules,
-    sandbox::{Access, Finished, Job, Masks, Mount},
 };
 
 impl Executor {

@@ -8,15 +8,17 @@ use std::{
     time::Duration,
 };
 
+use aiex_project::{
+    ResolvedPath,
+    clock::today,
+    digest::{content_hash, is_hash, names, parts_hash, short},
+};
 use aiex_tool_calls::edit::three_way;
 
 use super::{Executor, create_private};
 use crate::{
     FileChange,
-    allowed_roots::ResolvedPath,
-    clock::today,
     content_store::Keep,
-    digest::{content_hash, is_hash, names, parts_hash, short},
     error::{Error, Result},
 };
 

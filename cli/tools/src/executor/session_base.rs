@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use aiex_checkpoints::{BaseTree, Blob, Checkpoints, ObjectId, Overlay};
-use aiex_verification::inputs::tree_hash;
+use aiex_project::clock::today_ms;
+use aiex_verify::inputs::tree_hash;
 
 use super::{Executor, session_record::SessionRecord};
-use crate::{FileChange, ToolOutcome, Verdict, clock::today_ms};
+use crate::{FileChange, ToolOutcome, Verdict};
 
 impl Executor {
     /// From now on, the session's work is all that differs from this tree: nobody else writes on a worker.

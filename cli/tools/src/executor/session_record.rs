@@ -8,10 +8,11 @@ use std::{
 
 use aiex_checkpoints::WorkStep;
 use aiex_contract::{Task, TurnNumber};
+use aiex_project::listing::names;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{Executor, background_writes::BackgroundMark, create_private};
-use crate::{build_seed::names, error::Result};
+use crate::error::Result;
 
 /// Has the number of the last turn, as long as the record is whole.
 const LAST_TURN: &str = "turn";
@@ -152,7 +153,7 @@ impl SessionRecord {
 
     /// Adds, replaces or removes the step with this checkpoint.
     pub(super) fn set_step(&self, number: u64, step: Option<WorkStep>) {
-        let _lock = crate::lock::Lock::wait(&self.0.join("lock"));
+        let _lock = aiex_project::Lock::wait(&self.0.join("lock"));
         let mut steps = self.steps();
         steps.retain(|known| known.number != number);
         steps.extend(step);

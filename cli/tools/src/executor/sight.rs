@@ -5,15 +5,12 @@
 use std::sync::Arc;
 
 use aiex_contract::{Need, PathRule};
+use aiex_project::{FileRules, mixfile};
+use aiex_sandbox::{Access, Job, Mount};
 use aiex_tool_calls::{Effect, RunCommand, Tool, git_words, is_filter};
 
 use super::Executor;
-use crate::{
-    ToolCall,
-    file_rules::FileRules,
-    mixfile,
-    sandbox::{Access, Job, Mount},
-};
+use crate::ToolCall;
 
 /// They run no more of the project than a verdict does.
 const VERDICT_TASKS: &str = "test compile format";

@@ -2,10 +2,11 @@
 
 use std::{fs, os::unix::fs::symlink};
 
+use aiex_project::{OutsideDirectory, digest::content_hash};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{ToolStatus, digest::content_hash, policy::OutsideDirectory};
+use crate::ToolStatus;
 
 mod guess_path;
 mod large_files;

@@ -2,6 +2,8 @@
 
 use std::{path::Path, time::Duration};
 
+use aiex_project::{Lock, WorkspacePath, clock::Stopwatch};
+use aiex_sandbox::{Tier, WriteWatch};
 use aiex_tool_calls::RunCommand;
 
 use super::{
@@ -12,11 +14,7 @@ use super::{
 use crate::{
     ToolStatus,
     access_log::AccessLog,
-    clock::Stopwatch,
     error::{Error, Result},
-    lock::Lock,
-    path::WorkspacePath,
-    sandbox::{Tier, WriteWatch},
 };
 
 /// How long a command without a port is watched, so that one which fails at once is told as failed.

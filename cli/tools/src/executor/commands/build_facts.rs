@@ -2,13 +2,14 @@
 
 use std::{collections::BTreeMap, os::unix::fs::MetadataExt, path::Path};
 
+use aiex_project::{Root, WorkspacePath, listing::names};
+use aiex_verify::beam::CompiledTexts;
+
 use super::super::Executor;
 use crate::{
-    BuildFacts, Root, SourceTexts, WorkspacePath,
-    build_seed::names,
+    BuildFacts, SourceTexts,
     compiled_modules::{BEAM_BYTES_MAX, content},
 };
-use aiex_verification::beam::CompiledTexts;
 
 impl Executor {
     /// For those of `sources` that were compiled since their last change.

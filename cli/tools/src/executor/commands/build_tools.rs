@@ -5,18 +5,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use aiex_project::{Root, WorkspacePath, file_copy::copy_file, listing::names};
+use aiex_sandbox::{Access, Job, Mount};
+
 use super::{
     super::{Executor, create_private},
     exchange::Exchange,
 };
-use crate::{
-    Root,
-    build_seed::names,
-    error::{Error, Result},
-    file_copy::copy_file,
-    path::WorkspacePath,
-    sandbox::{Access, Job, Mount},
-};
+use crate::error::{Error, Result};
 
 const TOOLS_MAX: usize = 32;
 /// Of our own records beside the builds.
@@ -96,7 +92,7 @@ impl Executor {
                 continue;
             };
             // the earlier one may be running
-            let new = to.join(format!("{}.tmp", crate::clock::unique_name()));
+            let new = to.join(format!("{}.tmp", aiex_project::clock::unique_name()));
             let copied =
                 copy_file(&mut source.into(), &new).and_then(|_| fs::rename(new, to.join(&name)));
             copied.map_err(|error| Error::io(format!("copying _build/{name}"), error))?;

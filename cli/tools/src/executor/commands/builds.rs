@@ -2,17 +2,17 @@
 
 use std::{fs, path::PathBuf};
 
+use aiex_graph::mix_file::read_mix_file;
+use aiex_project::{WorkspacePath, digest::parts_hash};
+
 use super::{
     super::{Executor, create_private},
     project_copy::CopyPurpose,
 };
 use crate::{
     build_seed::BuildSeed,
-    digest::parts_hash,
     error::{Error, Result},
-    path::WorkspacePath,
 };
-use aiex_graph::mix_file::read_mix_file;
 
 impl Executor {
     /// Build output of our own, so that a developer's `_build` is neither locked nor spoilt. Projects that stand

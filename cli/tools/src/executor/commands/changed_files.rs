@@ -8,16 +8,10 @@ use std::{
 };
 
 use aiex_contract::{BY_COMMAND_ALONE, DURING_COMMAND, Writers};
+use aiex_project::{Root, WalkFilter, WorkspacePath, digest::content_hash, walk};
 
 use super::super::{agent_settings::is_put_aside, inner_repositories::DISABLED};
-use crate::{
-    FileChange,
-    access_log::AccessLog,
-    confined_directory::Root,
-    digest::content_hash,
-    path::WorkspacePath,
-    walk::{WalkFilter, walk},
-};
+use crate::{FileChange, access_log::AccessLog};
 
 /// Files and bytes of one snapshot; what is beyond is not compared, and the answer says so.
 const FILES_MAX: usize = 20_000;

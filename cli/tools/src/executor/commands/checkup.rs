@@ -4,15 +4,16 @@
 use std::{collections::BTreeSet, path::Path, time::Duration};
 
 use aiex_contract::Obstacle;
-
-use super::{super::Executor, mix::MixRequest, sandbox_job_builder::Start};
-use crate::{Grant, access_log::AccessLog, lock::Lock, path::WorkspacePath};
-use aiex_verification::{
+use aiex_project::{Lock, WorkspacePath};
+use aiex_verify::{
     obstacles::{self, Blocked},
     project_vm::{Verb, VmStatus},
     tally::counted,
     telling_line,
 };
+
+use super::{super::Executor, mix::MixRequest, sandbox_job_builder::Start};
+use crate::{Grant, access_log::AccessLog};
 
 const LIMIT: Duration = Duration::from_secs(60);
 const VERSIONS: &str = r#"IO.puts("Elixir #{System.version()} on OTP #{System.otp_release()}")"#;
@@ -155,7 +156,7 @@ impl Executor {
             .dependencies(project)
             .map(|place| self.config.project_root.join(place.as_str()));
         folder.is_some_and(|folder| {
-            crate::build_seed::names(&folder)
+            aiex_project::listing::names(&folder)
                 .iter()
                 .any(|name| folder.join(name).join("c_src").is_dir())
         })

@@ -1,6 +1,7 @@
 //! What a sandboxed command gets of Git: nothing, the repository to read, or with the need `git` a copy to write.
 
 use aiex_contract::Need;
+use aiex_sandbox::{Finished, Job};
 use aiex_tool_calls::RunCommand;
 
 use super::{
@@ -8,10 +9,7 @@ use super::{
     exchange::Exchange,
     git_write::LentGit,
 };
-use crate::{
-    error::Result,
-    sandbox::{Finished, Job},
-};
+use crate::error::Result;
 
 const NO_HISTORY: &str = "the policy hides files, or a deny list does, so this command cannot see .git; use read_git, or plain git status, log or branch";
 const BELOW_TOP: &str = "uncommitted changes outside of the project were not looked at";

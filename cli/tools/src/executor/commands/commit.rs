@@ -3,6 +3,8 @@
 //! The plan holds the id of the tree, so exactly what was shown is committed.
 
 use aiex_contract::{ExtraAccess, Need, PlannedCommit, PlannedEffect};
+use aiex_project::ProjectError;
+use aiex_sandbox::{Access, Finished, Job, Mount, output_sanitizing::clip};
 use aiex_tool_calls::{Commit, RunCommand};
 
 use super::{
@@ -20,9 +22,7 @@ use crate::{
     git_query,
     git_setup::GitSetup,
     ledger::{CallKey, Intent},
-    sandbox::{Access, Finished, Job, Mount},
 };
-use aiex_verification::output_sanitizing::clip;
 
 const SCRIPT: &str = include_str!("commit.sh");
 const DIFF_BYTES_MAX: usize = 1 << 20;
@@ -364,7 +364,7 @@ fn report(
                 remedy: "fix the cause, then commit again",
             });
         }
-        return check(finished).and(Err(Error::Cancelled));
+        return check(finished).and(Err(ProjectError::Cancelled.into()));
     };
     let branch = if plan.branch.is_empty() {
         "a detached HEAD"

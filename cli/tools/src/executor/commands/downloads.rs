@@ -4,16 +4,12 @@
 use std::{path::Path, sync::LazyLock};
 
 use aiex_contract::Need;
-use aiex_verification::obstacles::HostMachine;
+use aiex_project::{WalkFilter, WorkspacePath, walk};
+use aiex_verify::obstacles::HostMachine;
 use regex::bytes::Regex;
 
 use super::super::Executor;
-use crate::{
-    egress::HexRepository,
-    git_words::has,
-    path::WorkspacePath,
-    walk::{WalkFilter, walk},
-};
+use crate::{egress::HexRepository, git_words::has};
 
 const QUESTION: &str = include_str!("hex_repositories.exs");
 const FETCHING_TASKS: &str =

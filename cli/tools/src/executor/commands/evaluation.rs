@@ -7,11 +7,12 @@ use std::{
     time::Duration,
 };
 
+use aiex_project::{Lock, WalkFilter, WorkspacePath, listing::signature, walk};
+use aiex_sandbox::output_sanitizing::{clip, without_controls};
 use aiex_tool_calls::Evaluate;
-use aiex_verification::{
+use aiex_verify::{
     inputs::FileHashes,
     is_compiled, is_source_error, obstacles,
-    output_sanitizing::{clip, without_controls},
     project_vm::{Verb, VmStatus},
 };
 
@@ -23,12 +24,9 @@ use super::{
     verification::COMPILE_LIMIT,
 };
 use crate::{
-    ToolStatus, Verdict, WorkspacePath,
+    ToolStatus, Verdict,
     access_log::AccessLog,
-    build_seed::signature,
     error::{Error, Result},
-    lock::Lock,
-    walk::{WalkFilter, walk},
 };
 
 const TIME_DEFAULT: Duration = Duration::from_secs(30);

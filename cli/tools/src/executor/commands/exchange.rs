@@ -3,6 +3,9 @@
 use std::{fs, io::Read, os::unix::fs::PermissionsExt, path::Path};
 
 use aiex_checkpoints::Blob;
+use aiex_project::{Root, WorkspacePath, file_copy::COPY_BYTES_MAX, listing::names};
+use aiex_sandbox::{Access, Job, Mount};
+use aiex_verify::project_vm::{BOOT, SCRIPT};
 use rustix::{
     io::Errno,
     process::{Pid, test_kill_process},
@@ -10,15 +13,9 @@ use rustix::{
 
 use super::super::Executor;
 use crate::{
-    build_seed::names,
     compiled_modules::content,
-    confined_directory::Root,
     error::{Error, Result},
-    file_copy::COPY_BYTES_MAX,
-    path::WorkspacePath,
-    sandbox::{Access, Job, Mount},
 };
-use aiex_verification::project_vm::{BOOT, SCRIPT};
 
 const PREFIX: &str = "exchange-";
 const NEEDS_FILE: &str = "needs";

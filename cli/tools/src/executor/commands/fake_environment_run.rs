@@ -4,12 +4,13 @@
 
 use std::{fs, io, path::Path, time::SystemTime};
 
+use aiex_project::clock::{today, today_s};
+
 use super::{
     super::Executor,
     tests_run::{Trial, preparing},
 };
 use crate::{
-    clock::{today, today_s},
     error::Result,
     fake_environment::{FakeMachine, SCRIPT, TASK, other_commit},
     test_report::RawRun,

@@ -3,6 +3,8 @@
 use std::{path::Path, time::Duration};
 
 use aiex_contract::{ExtraAccess, Need};
+use aiex_project::WorkspacePath;
+use aiex_sandbox::{Access, Mount, SandboxError};
 use aiex_tool_calls::FetchPage;
 
 use super::{super::Executor, exchange::Exchange, sandbox_job_builder::Start};
@@ -10,8 +12,6 @@ use crate::{
     access_log::AccessLog,
     egress::is_listed,
     error::{Error, Result},
-    path::WorkspacePath,
-    sandbox::{Access, Mount},
 };
 
 const TIME_LIMIT: Duration = Duration::from_secs(40);
@@ -37,7 +37,7 @@ impl Executor {
     fn check_page(&self) -> Result<()> {
         if !self.sandbox().tier().has_proxy() {
             let reason = "a host allowlist needs a sandbox".to_owned();
-            return Err(Error::Unenforceable { reason });
+            return Err(SandboxError::Unenforceable { reason }.into());
         }
         self.check_program("curl")
     }
@@ -81,7 +81,7 @@ impl Executor {
         let body = exchange.text("page").unwrap_or_default();
         let text = as_text(&finished.stdout, body).map_err(failed)?;
         Ok(from_line(
-            &aiex_verification::output_sanitizing::without_controls(&text),
+            &aiex_sandbox::output_sanitizing::without_controls(&text),
             wanted.start_line.unwrap_or(1),
         ))
     }

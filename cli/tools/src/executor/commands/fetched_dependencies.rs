@@ -8,12 +8,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use aiex_project::{Root, WalkFilter, WorkspacePath, listing::names, walk};
+
 use super::super::Executor;
-use crate::{
-    Root, WorkspacePath,
-    build_seed::{fetched_versions, names, uses},
-    walk::{WalkFilter, walk},
-};
+use crate::build_seed::{fetched_versions, uses};
 
 /// Of each dependency, by its project.
 type FetchedVersions = BTreeMap<String, BTreeMap<String, String>>;

@@ -3,17 +3,13 @@
 use std::collections::BTreeSet;
 
 use aiex_checkpoints::Blob;
+use aiex_project::{ProjectError, WorkspacePath};
 
 use super::{
     exchange::Exchange,
     read_git::{ProjectGit, output_of},
 };
-use crate::{
-    FileChange, UnmergedCommits,
-    error::{Error, Result},
-    git_query,
-    path::WorkspacePath,
-};
+use crate::{FileChange, UnmergedCommits, error::Result, git_query};
 
 const SCRIPT: &str = include_str!("git_changes.sh");
 const STAGED: &str = r#"names() { git diff -z --name-only --no-renames --relative --ignore-submodules=all "$@"; }
@@ -91,7 +87,7 @@ impl ProjectGit<'_> {
                 // it may still be there, ignored
                 _ if is_text && removed.contains(path) && !new.contains(path) => None,
                 Ok(file) if is_text => Some(file.content),
-                Err(Error::Missing { .. }) if is_text => None,
+                Err(ProjectError::Missing { .. }) if is_text => None,
                 _ => {
                     others.push(path.to_owned());
                     continue;

@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeSet, fs, path::Path};
 
+use aiex_sandbox::{Access, Job, Mount, Sandbox};
+
 use super::{
     exchange::Exchange,
     read_git::{ProjectGit, output_of},
@@ -9,7 +11,6 @@ use super::{
 use crate::{
     error::{Error, Result},
     git_tips::GitTips,
-    sandbox::{Access, Job, Mount, Sandbox},
 };
 
 const TIPS: &str = include_str!("git_tips.sh");

@@ -3,6 +3,8 @@
 use std::{collections::BTreeSet, path::PathBuf};
 
 use aiex_checkpoints::{GitAction, GitEvent, GitPatch, GitReport};
+use aiex_project::ProjectError;
+use aiex_sandbox::Job;
 
 use super::{
     exchange::Exchange,
@@ -11,7 +13,6 @@ use super::{
 use crate::{
     error::{Error, Result},
     git_events::{Commits, GitState, between},
-    sandbox::Job,
 };
 
 const STATE: &str = include_str!("git_state.sh");
@@ -35,7 +36,7 @@ impl<'w> ProjectGit<'w> {
     /// The same for work that began at an earlier time. The commits that were made since then count as new.
     pub(super) fn watch_since(self, began_unix_s: Option<i64>) -> Result<Option<GitWatch<'w>>> {
         let job = match self.personal_git() {
-            Err(Error::NoRepository) => return Ok(None),
+            Err(Error::Project(ProjectError::NoRepository)) => return Ok(None),
             git => git?.job,
         };
         Ok(Some(GitWatch {
@@ -119,7 +120,7 @@ impl GitWatch<'_> {
         let (finished, exchange) = self.git.run_git_script(self.job.clone(), COMMITS, words)?;
         output_of(finished)?;
 
-        let lines = exchange.text("commits").ok_or_else(|| Error::Git {
+        let lines = exchange.text("commits").ok_or_else(|| ProjectError::Git {
             said: "its list of commits could not be read".to_owned(),
         })?;
         Ok(Commits::read(&lines, before.began_unix_s))

@@ -6,6 +6,8 @@ use std::{
 };
 
 use aiex_contract::Need;
+use aiex_project::{Lock, WalkFilter, WorkspacePath, walk};
+use aiex_sandbox::{Access, Job, Mount};
 use aiex_tool_calls::RunCommand;
 
 use super::{
@@ -20,10 +22,6 @@ use crate::{
     git_query,
     git_setup::GitSetup,
     git_words::{self, GitUse, has, makes_commits},
-    lock::Lock,
-    path::WorkspacePath,
-    sandbox::{Access, Job, Mount},
-    walk::{WalkFilter, walk},
 };
 
 const QUARANTINE: &str = "git-quarantine";

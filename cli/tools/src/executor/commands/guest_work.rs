@@ -7,17 +7,16 @@ use std::{fs, path::PathBuf, time::Duration};
 use aiex_checkpoints::{
     BaseTree, Checkpoints, Evidence, Overlay, Retention, TakeBackScope, WorkStep,
 };
-use aiex_verification::inputs::tree_hash;
+use aiex_project::{
+    Lock,
+    clock::{Stopwatch, today_ms, unique_name},
+    digest::parts_hash,
+};
+use aiex_verify::inputs::tree_hash;
 use serde::{Deserialize, Serialize};
 
 use super::super::Executor;
-use crate::{
-    Error, Result,
-    clock::{Stopwatch, today_ms, unique_name},
-    digest::parts_hash,
-    git_events::GitState,
-    lock::Lock,
-};
+use crate::{Error, Result, git_events::GitState};
 
 /// Apart from the person's checkpoints, where `undo` would meet these steps.
 const STORE: &str = "guest-checkpoints";

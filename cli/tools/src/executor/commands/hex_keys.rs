@@ -5,10 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::{
-    confined_directory::HEX_KEYS_FILE,
-    sandbox::{Access, Mount},
-};
+use aiex_project::HEX_KEYS_FILE;
+use aiex_sandbox::{Access, Mount};
 
 /// As many symbolic links as Linux follows.
 const LINKS_MAX: usize = 40;

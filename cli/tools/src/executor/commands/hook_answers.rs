@@ -1,8 +1,7 @@
 //! What a hook means by its exit code and output.
 
+use aiex_sandbox::Finished;
 use serde_json::Value;
-
-use crate::sandbox::Finished;
 
 /// What a hook had to say.
 #[derive(Debug)]

@@ -2,14 +2,11 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
+use aiex_project::{Root, WalkFilter, WorkspacePath, walk};
+use aiex_sandbox::{Access, Mount};
+
 use super::hook_inputs::shell_line;
-use crate::{
-    confined_directory::Root,
-    error::Result,
-    path::WorkspacePath,
-    sandbox::{Access, Mount},
-    walk::{WalkFilter, walk},
-};
+use crate::error::Result;
 
 /// The top-level entries that are or hold sources. A hook often keeps a log, so it may write the others.
 pub(super) struct HookSources {

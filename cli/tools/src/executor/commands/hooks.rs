@@ -6,11 +6,10 @@ use std::{
     time::Duration,
 };
 
+use aiex_project::{Lock, WorkspacePath};
+use aiex_sandbox::{Access, Finished, Job, Mount, Tier, output_sanitizing::clip};
 use aiex_tool_calls::{RunCommand, Verify};
-use aiex_verification::{
-    obstacles::{GrantStanding, HostMachine},
-    output_sanitizing::clip,
-};
+use aiex_verify::obstacles::{GrantStanding, HostMachine};
 use serde_json::{Value, json};
 
 use super::{
@@ -29,9 +28,6 @@ use crate::{
     FileChange, Grant, Restrictions, ToolCall, ToolOutcome, ToolStatus,
     access_log::AccessLog,
     error::{Error, Result},
-    lock::Lock,
-    path::WorkspacePath,
-    sandbox::{Access, Finished, Job, Mount, Tier},
 };
 
 const TIME_DEFAULT: Duration = Duration::from_secs(60);
@@ -62,7 +58,7 @@ impl Executor {
                 HookAnswer::Adds => notes.for_model.push(said),
             }
         }
-        self.cancellation.check().map(|()| notes)
+        Ok(self.cancellation.check().map(|()| notes)?)
     }
 
     /// What they change, such as formatting, is part of the call.

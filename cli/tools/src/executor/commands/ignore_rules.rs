@@ -2,15 +2,14 @@
 
 use std::{fs, path::PathBuf};
 
+use aiex_project::{WalkFilter, WorkspacePath, walk};
 use aiex_project_files::InstalledGit;
+use aiex_sandbox::{Access, Job, Mount, Tier};
 
 use super::read_git::ProjectGit;
 use crate::{
     error::{Error, Result},
     git_query,
-    path::WorkspacePath,
-    sandbox::{Access, Job, Mount, Tier},
-    walk::{WalkFilter, walk},
 };
 
 impl ProjectGit<'_> {

@@ -2,17 +2,17 @@
 
 use std::{path::Path, time::Duration};
 
+use aiex_project::WorkspacePath;
+use aiex_sandbox::{Access, Mount};
 use aiex_tool_calls::ReadDocs;
 
 use super::{super::Executor, sandbox_job_builder::Start};
 use crate::{
     access_log::AccessLog,
     error::{Error, Result},
-    path::WorkspacePath,
-    sandbox::{Access, Mount},
 };
 
-const SCRIPT: &str = aiex_verification::project_vm::INSTALLED_DOCS;
+const SCRIPT: &str = aiex_verify::project_vm::INSTALLED_DOCS;
 const TIME_LIMIT: Duration = Duration::from_secs(30);
 const EXIT_NO_MODULE: i32 = 3;
 

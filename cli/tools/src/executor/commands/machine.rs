@@ -6,16 +6,18 @@ use std::{
     time::Duration,
 };
 
-use super::super::Executor;
-use crate::{
-    Grant, Root, WorkspacePath,
-    error::{Error, Result},
-    sandbox::{Access, Finished, Job, Mount, Tier, is_listening},
-    toolchain::{QUESTION, SearchPath, Toolchain, told},
-};
-use aiex_verification::{
+use aiex_project::{Root, WorkspacePath};
+use aiex_sandbox::{Access, Finished, Job, Mount, SandboxError, Tier, is_listening};
+use aiex_verify::{
     obstacles::{Blocked, GrantStanding, HostMachine},
     telling_line,
+};
+
+use super::super::Executor;
+use crate::{
+    Grant,
+    error::{Error, Result},
+    toolchain::{QUESTION, SearchPath, Toolchain, told},
 };
 
 /// A version manager answers within a second; a machine under load gets more.
@@ -43,10 +45,11 @@ impl Executor {
         let sandbox = self.sandbox();
         if sandbox.tier() == Tier::None {
             let reason = sandbox.note().to_owned();
-            return Err(Error::NoSandbox {
+            return Err(SandboxError::NoSandbox {
                 reason,
                 remedy: sandbox.remedy(),
-            });
+            }
+            .into());
         }
         if !self.has_elixir() {
             let program = "Elixir".into();
@@ -258,7 +261,7 @@ impl Executor {
                 .map(|path| self.text_or_empty(path));
             let names = texts
                 .iter()
-                .flat_map(|text| aiex_verification::obstacles::required_variables(text));
+                .flat_map(|text| aiex_verify::obstacles::required_variables(text));
             for grant in names
                 .filter(|name| self.withholds(name))
                 .flat_map(Grant::variable)

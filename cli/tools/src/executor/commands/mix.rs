@@ -12,21 +12,23 @@ use std::{
     time::Duration,
 };
 
+use aiex_project::{
+    WalkFilter, WorkspacePath,
+    clock::{Stopwatch, unique_name},
+    digest::parts_hash,
+    listing::{names, signature},
+    walk,
+};
+use aiex_sandbox::{Finished, Job, ResidentProcess, output_sanitizing::clip};
+use aiex_verify::{
+    project_vm::{NO_DATABASE, PROGRESS, REDIRECTION, Verb, VmStatus},
+    suite_request::SuiteRequest,
+};
+
 use super::{super::Executor, exchange::Exchange, project_copy::Copy, sandbox_job_builder::Start};
 use crate::{
     access_log::AccessLog,
-    build_seed::{names, signature},
-    clock::{Stopwatch, unique_name},
-    digest::parts_hash,
     error::{Error, Result},
-    path::WorkspacePath,
-    sandbox::{Finished, Job, ResidentProcess},
-    walk::{WalkFilter, walk},
-};
-use aiex_verification::{
-    output_sanitizing::clip,
-    project_vm::{NO_DATABASE, PROGRESS, REDIRECTION, Verb, VmStatus},
-    suite_request::SuiteRequest,
 };
 
 /// A VM without a request ends after this.

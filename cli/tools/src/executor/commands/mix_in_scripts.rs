@@ -3,16 +3,14 @@
 
 use std::{fs, io::Write as _, os::unix::fs::OpenOptionsExt as _, path::Path};
 
-use super::super::Executor;
-use super::exchange::Exchange;
-use crate::{
-    error::{Error, Result},
-    path::WorkspacePath,
-    sandbox::{Access, Job, Mount, Tier},
-};
 use aiex_graph::mix_file::read_mix_file;
+use aiex_project::WorkspacePath;
+use aiex_sandbox::{Access, Job, Mount, Tier};
 use aiex_tool_calls::RunCommand;
-use aiex_verification::project_vm::BOOT;
+use aiex_verify::project_vm::BOOT;
+
+use super::{super::Executor, exchange::Exchange};
+use crate::error::{Error, Result};
 
 /// The environments that such a command finds built; in the order in which their locks are taken.
 pub(super) const ENVIRONMENTS: [&str; 2] = ["dev", "test"];

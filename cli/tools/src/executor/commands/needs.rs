@@ -3,8 +3,10 @@
 use std::{collections::BTreeSet, path::Path};
 
 use aiex_contract::{ExtraAccess, Need};
+use aiex_project::ProjectError;
+use aiex_sandbox::{Access, Job, Mount};
 use aiex_tool_calls::RunCommand;
-use aiex_verification::obstacles::HostMachine;
+use aiex_verify::obstacles::HostMachine;
 
 use super::{super::Executor, outside_notes::OutsideNotes};
 use crate::{
@@ -14,7 +16,6 @@ use crate::{
     error::{Error, Result},
     git_setup::from_home,
     git_words::has,
-    sandbox::{Access, Job, Mount},
 };
 
 /// They are of no use without the person's login or daemon.
@@ -127,7 +128,7 @@ impl Executor {
         let real = root
             .join(from_home(given, &self.config.variables))
             .canonicalize()
-            .map_err(|_| Error::Missing { path: path.clone() })?;
+            .map_err(|_| ProjectError::Missing { path: path.clone() })?;
         if self.overlaps_own(&real) || NEVER_LENT.iter().any(|it| real.starts_with(it)) {
             let explanation = "not possible: it overlaps the project, Aiex's own files or a system directory; name a narrower one".to_owned();
             return Err(Error::NeedRefused {

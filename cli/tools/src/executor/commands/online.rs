@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use aiex_contract::Need;
+use aiex_sandbox::{Access, Finished, Job, Mount, SandboxError};
 use aiex_tool_calls::RunCommand;
 
 use super::{super::Executor, downloads::fetches_dependencies, exchange::Exchange};
@@ -10,7 +11,6 @@ use crate::{
     access_log::AccessLog,
     egress::{HexRepository, brokered, unlisted_loopback},
     error::{Error, Result},
-    sandbox::{Access, Finished, Job, Mount},
 };
 
 /// Failed connections that the output tells of; the records have all.
@@ -23,9 +23,10 @@ impl Executor {
             return Ok(());
         }
         self.sandbox().check()?;
-        Err(Error::Unenforceable {
+        Err(SandboxError::Unenforceable {
             reason: "a host allowlist needs a sandbox".into(),
-        })
+        }
+        .into())
     }
 
     /// The attempts are recorded also when the command is cancelled.

@@ -5,15 +5,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use aiex_sandbox::{Finished, Job};
 use aiex_tool_calls::RunCommand;
 
 use super::super::Executor;
-use crate::{
-    Policy,
-    error::Result,
-    git_words::has,
-    sandbox::{Finished, Job},
-};
+use crate::{Policy, error::Result, git_words::has};
 
 /// Nobody could type into an editor, a pager or a prompt.
 const UNATTENDED: [(&str, &str); 8] = [

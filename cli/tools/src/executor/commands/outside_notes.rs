@@ -3,15 +3,14 @@
 use std::collections::BTreeSet;
 
 use aiex_contract::ExtraAccess;
+use aiex_project::{Root, SCRATCH, WalkFilter, WorkspacePath, walk};
 use aiex_tool_calls::{RunCommand, edit::unified_diff, is_filter, starts_others};
 
 use super::super::Executor;
 use crate::{
-    Root, SCRATCH, git_query,
+    git_query,
     git_setup::GitSetup,
     git_words::{self, GitUse, has},
-    path::WorkspacePath,
-    walk::{WalkFilter, walk},
 };
 
 const PUSH: &str = include_str!("git_push.sh");

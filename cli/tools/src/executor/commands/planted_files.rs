@@ -74,7 +74,6 @@ impl PlantedFiles {
             StepStatus::Passed
         };
         let remarks = self.remarks();
-        (!remarks.is_empty())
-            .then(|| aiex_verification::step("sandbox", status, remarks.join("\n"), 0))
+        (!remarks.is_empty()).then(|| aiex_verify::step("sandbox", status, remarks.join("\n"), 0))
     }
 }

@@ -9,18 +9,19 @@ use std::{
 };
 
 use aiex_checkpoints::{Blob, Overlay};
+use aiex_project::{
+    ProjectError, Root, WalkFilter, WorkspacePath,
+    file_copy::{COPY_BYTES_MAX, copy_file, copy_tree, relative_link},
+    walk,
+};
+use aiex_sandbox::{Access, CONTAINER_FOLDER, Job, Mount, Tier};
 
 use super::{
     super::Executor, replaced_dependencies::ReplacedDependencies, sandbox_job_builder::Start,
 };
 use crate::{
-    Root,
     compiled_modules::ReadFiles,
     error::{Error, Result},
-    file_copy::{COPY_BYTES_MAX, copy_file, copy_tree, relative_link},
-    path::WorkspacePath,
-    sandbox::{Access, CONTAINER_FOLDER, Job, Mount, Tier},
-    walk::{WalkFilter, walk},
 };
 
 /// `None` for a file that cannot be read.
@@ -113,7 +114,7 @@ impl Copy {
 
     /// Puts a file into the copied tree, over the copied one if there is one. Follows no link.
     pub(super) fn put(&self, path: &WorkspacePath, content: &str) -> Result<()> {
-        Root::open(&self.tree(), true)?.write_text(path, content, None, ".aiex-trial.tmp")
+        Ok(Root::open(&self.tree(), true)?.write_text(path, content, None, ".aiex-trial.tmp")?)
     }
 
     /// Only before the links are made, as it would follow them.
@@ -159,7 +160,9 @@ impl Copy {
             .flat_map(|path| WorkspacePath::parse(path))
         {
             match overlay.get(path.as_str()).and_then(Option::as_ref) {
-                Some(_) if matches!(root.open_file(&path), Err(Error::Restricted { .. })) => {
+                Some(_)
+                    if matches!(root.open_file(&path), Err(ProjectError::Restricted { .. })) =>
+                {
                     self.write(&path, &[], false)?;
                 }
                 Some(Blob::File {
@@ -171,15 +174,15 @@ impl Copy {
             }
         }
         let tree = Root::open(&self.tree(), true)?;
-        links
+        Ok(links
             .iter()
-            .try_for_each(|(path, target)| tree.link(path, target))
+            .try_for_each(|(path, target)| tree.link(path, target))?)
     }
 
     /// Changes with any file of it that Git does not ignore.
     pub(super) fn signature(&self) -> String {
         let paths = self.sources().into_iter();
-        crate::build_seed::signature(paths.map(|path| self.tree().join(path.as_str())))
+        aiex_project::listing::signature(paths.map(|path| self.tree().join(path.as_str())))
     }
 
     /// The content of the same files. Mix also touches files that it does not change.
@@ -378,7 +381,7 @@ impl Executor {
     /// Has `check` done by an executor that runs the project's code in a copy, and never lets it write the tree.
     pub(super) fn in_copy<T>(&self, check: impl FnOnce(&Self) -> T) -> Result<T> {
         let lock = self.build_lock(CopyPurpose::Check.name());
-        let _one_at_a_time = crate::lock::Lock::wait_unless(&lock, &self.cancellation)?;
+        let _one_at_a_time = aiex_project::Lock::wait_unless(&lock, &self.cancellation)?;
         Ok(check(&Self {
             check_copy: Some(self.copy_beneath(CopyPurpose::Check)?.into()),
             may_write: AtomicBool::new(false).into(),
@@ -416,11 +419,12 @@ impl Executor {
         let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(LEFT_OUT))?;
         if found.truncated || found.files.len() > COPY_FILES_MAX {
             let bytes = found.files.len() as u64;
-            return Err(Error::TooLarge {
+            return Err(ProjectError::TooLarge {
                 path: "the project (files)".into(),
                 bytes,
                 limit: COPY_FILES_MAX as u64,
-            });
+            }
+            .into());
         }
         let mut total = 0;
         for path in found
@@ -430,23 +434,28 @@ impl Executor {
         {
             let mut source = match root.open_file(path) {
                 Ok(file) => File::from(file),
-                Err(Error::Restricted { .. }) => {
+                Err(ProjectError::Restricted { .. }) => {
                     copy.write(path, &[], false)?;
                     continue;
                 }
                 // closed to us, so also to the project's own commands
-                Err(Error::Unreadable { .. } | Error::Missing { .. } | Error::Escape { .. }) => {
+                Err(
+                    ProjectError::Unreadable { .. }
+                    | ProjectError::Missing { .. }
+                    | ProjectError::Escape { .. },
+                ) => {
                     continue;
                 }
-                Err(error) => return Err(error),
+                Err(error) => return Err(error.into()),
             };
             total += copy_file(&mut source, &copy.tree().join(path.as_str())).map_err(failed)?;
             if total > COPY_BYTES_MAX {
-                return Err(Error::TooLarge {
+                return Err(ProjectError::TooLarge {
                     path: "the project".into(),
                     bytes: total,
                     limit: COPY_BYTES_MAX,
-                });
+                }
+                .into());
             }
         }
         copy.add_older_dependencies()?;

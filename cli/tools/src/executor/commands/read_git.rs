@@ -1,19 +1,17 @@
 //! `read_git`: Git in the sandbox, with everything read-only and nothing granted. It needs no yes.
 
-use std::path::Path;
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
+use aiex_project::{ProjectError, WorkspacePath};
+use aiex_sandbox::{Access, Finished, Job, Mount};
 use aiex_tool_calls::{GitQuery, ReadGit};
-use aiex_verification::obstacles::HostMachine as _;
+use aiex_verify::obstacles::HostMachine as _;
 
-use super::super::Executor;
-use super::{exchange::Exchange, sandbox_job_builder::Start};
+use super::{super::Executor, exchange::Exchange, sandbox_job_builder::Start};
 use crate::{
     access_log::AccessLog,
-    error::{Error, Result},
+    error::Result,
     git_query::{self, COMMITS_MAX, FIND_ODD_FILTERS, LIST_FILTERS},
-    path::WorkspacePath,
-    sandbox::{Access, Finished, Job, Mount},
 };
 
 const TIME_LIMIT: Duration = Duration::from_secs(60);
@@ -146,12 +144,13 @@ impl ProjectGit<'_> {
         let path = WorkspacePath::parse(given)?;
         let place = root.location().join(path.as_str());
         if root.hidden().any(|own| place.starts_with(own)) {
-            return Err(Error::PathRefused {
+            return Err(ProjectError::PathRefused {
                 path: given.to_owned(),
                 reason: "it is internal to aiex",
-            });
+            }
+            .into());
         }
-        self.tools.rules.check_read(&place).map(|()| path)
+        Ok(self.tools.rules.check_read(&place).map(|()| path)?)
     }
 
     /// True when a commit has a file that one of the patterns covers, and when Git cannot tell.
@@ -251,7 +250,7 @@ impl ProjectGit<'_> {
         let root = self.tools.workspace.project();
         let directories = self.tools.git_directories();
         let top = directories.first().and_then(|it| it.parent());
-        let top = top.ok_or(Error::NoRepository)?;
+        let top = top.ok_or(ProjectError::NoRepository)?;
         self.tools.check_program("git")?;
         let above = root.location().ancestors().skip(1);
         let settings = above
@@ -292,12 +291,12 @@ impl ProjectGit<'_> {
         let listed = self.run_git(&job, LIST_FILTERS)?;
         let keys = match listed.exit {
             Some(EXIT_NO_KEY) => return Ok(String::new()),
-            Some(EXIT_USAGE) => return Err(Error::GitTooOld),
+            Some(EXIT_USAGE) => return Err(ProjectError::GitTooOld.into()),
             _ => output_of(listed)?,
         };
         if self.run_git(&job, FIND_ODD_FILTERS)?.succeeded() {
             let said = "its configuration has a filter whose name is not plain ASCII".to_owned();
-            return Err(Error::Git { said });
+            return Err(ProjectError::Git { said }.into());
         }
         Ok(keys)
     }
@@ -328,7 +327,7 @@ pub(super) fn output_of(finished: Finished) -> Result<String> {
         Some(line) if !finished.timed_out => line.replace("^{commit}", ""),
         _ => finished.end(),
     };
-    Err(Error::Git { said })
+    Err(ProjectError::Git { said }.into())
 }
 
 fn newest_commits(log: &str) -> String {

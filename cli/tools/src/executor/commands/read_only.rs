@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeSet, path::Path};
 
+use aiex_project::{Lock, WorkspacePath};
+use aiex_sandbox::{Access, Finished};
 use aiex_tool_calls::RunCommand;
 
 use super::{
@@ -10,14 +12,7 @@ use super::{
     project_copy::{Copy, CopyHashes, CopyPurpose, NOT_WRITABLE},
     sandbox_job_builder::Start,
 };
-use crate::{
-    ToolStatus, Verdict,
-    access_log::AccessLog,
-    error::Result,
-    lock::Lock,
-    path::WorkspacePath,
-    sandbox::{Access, Finished},
-};
+use crate::{ToolStatus, Verdict, access_log::AccessLog, error::Result};
 
 /// A build of its own, so that it cannot change what a verdict runs.
 const BUILD: &str = CopyPurpose::ReadOnly.name();

@@ -3,14 +3,10 @@
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
 use aiex_checkpoints::{Blob, Overlay};
+use aiex_project::{WorkspacePath, digest::parts_hash, file_copy::copy_tree, listing::names};
 
 use super::super::{Executor, create_private};
-use crate::{
-    Error, Result, WorkspacePath,
-    build_seed::{fetched_versions, names},
-    digest::parts_hash,
-    file_copy::copy_tree,
-};
+use crate::{Error, Result, build_seed::fetched_versions};
 
 /// Copies of `deps` that are kept; the oldest goes first.
 const COPIES_MAX: usize = 3;

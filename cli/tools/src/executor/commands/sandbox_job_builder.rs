@@ -6,19 +6,18 @@ use std::{
     time::Duration,
 };
 
+use aiex_graph::mix_file::read_mix_file;
+use aiex_project::{WalkFilter, WorkspacePath, mixfile, walk};
+use aiex_sandbox::{Access, Job, Mount, Tier};
+use aiex_verify::obstacles::{GrantStanding, HostMachine};
+
 use super::super::{Executor, create_private};
 use crate::{
     Grant,
     error::{Error, Result},
     git_directory::git_directories,
-    mixfile,
-    path::WorkspacePath,
-    sandbox::{Access, Job, Mount, Tier},
     toolchain::SearchPath,
-    walk::{WalkFilter, walk},
 };
-use aiex_graph::mix_file::read_mix_file;
-use aiex_verification::obstacles::{GrantStanding, HostMachine};
 
 /// Not searched for protected entries: build output that commands own.
 const UNSEARCHED: &[&str] = &["_build", "node_modules", ".git"];

@@ -2,17 +2,17 @@
 
 use std::{path::Path, sync::Arc, time::Duration};
 
+use aiex_project::{WorkspacePath, digest::parts_hash};
+use aiex_sandbox::{Access, Job, Mount, Sandbox, SandboxError, ServerProcess};
+
 use super::{
     super::{Executor, create_private},
     sandbox_job_builder::Start,
 };
 use crate::{
     CommandLimits, Restrictions,
-    digest::parts_hash,
     egress::{brokered, unlisted_loopback},
-    error::{Error, Result},
-    path::WorkspacePath,
-    sandbox::{Access, Job, Mount, Sandbox, ServerProcess},
+    error::Result,
 };
 
 /// Times the limits of one command, as a server lives for a whole session.
@@ -60,9 +60,10 @@ impl Executor {
         job.env.retain(|(name, _)| !self.is_granted_variable(name));
         if !hosts.is_empty() {
             if !self.sandbox().tier().has_proxy() {
-                return Err(Error::Unenforceable {
+                return Err(SandboxError::Unenforceable {
                     reason: "a host allowlist needs a sandbox".to_owned(),
-                });
+                }
+                .into());
             }
             // in the shared home, the project's code could replace the package that `npx` has cached
             let home = self
@@ -98,11 +99,11 @@ impl ServerLaunch {
     /// When it cannot be started.
     pub fn run<T>(mut self, speak: impl FnOnce(ServerProcess) -> T) -> Result<T> {
         if self.hosts.is_empty() {
-            return self.sandbox.start(&self.job).map(speak);
+            return Ok(self.sandbox.start(&self.job).map(speak)?);
         }
         let served = brokered(&self.hosts, &[], None, self.limits, |socket| {
             self.job.broker = Some(Arc::new(socket));
-            self.sandbox.start(&self.job).map(speak)
+            Ok(self.sandbox.start(&self.job).map(speak)?)
         });
         served.0
     }

@@ -2,16 +2,16 @@
 
 use std::{fs, path::Path, time::Duration};
 
+use aiex_project::{WorkspacePath, listing::names};
+use aiex_sandbox::{Access, Mount};
+
 use super::{super::Executor, sandbox_job_builder::Start};
 use crate::{
-    build_seed::names,
     database_numbers::may_calculate_with_partition,
     error::{Error, Result},
-    path::WorkspacePath,
-    sandbox::{Access, Mount},
 };
 
-const SCRIPT: &str = aiex_verification::project_vm::DROP_DATABASES;
+const SCRIPT: &str = aiex_verify::project_vm::DROP_DATABASES;
 const TIME_LIMIT: Duration = Duration::from_secs(20);
 /// The number that the project sees, and the number that the names of its test databases must have.
 pub(super) const DATABASE_VARIABLES: [&str; 2] = ["MIX_TEST_PARTITION", "AIEX_TEST_DATABASE"];

@@ -2,7 +2,15 @@
 
 use std::{path::Path, time::Duration};
 
+use aiex_project::{Lock, ProjectError, WorkspacePath};
+use aiex_sandbox::output_sanitizing::{clip, without_controls};
 use aiex_tool_calls::{RunTests, TestReport};
+use aiex_verify::{
+    describe, is_source_error,
+    obstacles::{self, Blocked},
+    tally::Tally,
+    unchecked_step,
+};
 
 use super::{super::Executor, exchange::Exchange, project_copy::Copy, sandbox_job_builder::Start};
 use crate::{
@@ -10,16 +18,7 @@ use crate::{
     access_log::AccessLog,
     error::{Error, Result},
     fake_environment::{self, FakeMachine, Variables},
-    lock::Lock,
-    path::WorkspacePath,
     test_report::{FORMATTER_MODULE, RawRun, into_json, joined},
-};
-use aiex_verification::{
-    describe, is_source_error,
-    obstacles::{self, Blocked},
-    output_sanitizing::{clip, without_controls},
-    tally::Tally,
-    unchecked_step,
 };
 
 /// Time one run gets unless the call says otherwise; the first one may compile the project.
@@ -165,9 +164,10 @@ impl Executor {
         self.rules
             .check_read(&self.config.project_root.join(path.as_str()))?;
         if path.is_protected() {
-            return Err(Error::Protected {
+            return Err(ProjectError::Protected {
                 path: path.to_string(),
-            });
+            }
+            .into());
         }
         if !path.as_str().ends_with("_test.exs") {
             return Err(wrong("`path` must end in _test.exs"));

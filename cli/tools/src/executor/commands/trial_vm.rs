@@ -2,7 +2,8 @@
 
 use std::{fs, sync::PoisonError, time::Duration};
 
-use aiex_verification::{
+use aiex_project::{Lock, WorkspacePath};
+use aiex_verify::{
     inputs::FileHashes,
     project_vm::{Verb, VmStatus},
 };
@@ -14,10 +15,8 @@ use super::{
     tests_run::{Trial, preparing},
 };
 use crate::{
-    WorkspacePath,
     error::Result,
     fake_environment,
-    lock::Lock,
     test_report::{FORMATTER_MODULE, RawRun},
 };
 

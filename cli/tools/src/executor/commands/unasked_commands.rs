@@ -10,17 +10,17 @@ use std::{
 };
 
 use aiex_contract::Need;
+use aiex_project::listing::names;
+use aiex_sandbox::{
+    Access, Finished, Job, Mount, ServiceGate, TEST_TASK_VARIABLE, Tier, WriteWatch,
+};
 use aiex_tool_calls::RunCommand;
 
 use super::{
     super::{Executor, sight::runs_only_verdict_tasks, unasked_run::Objection},
     downloads::fetches_dependencies,
 };
-use crate::{
-    build_seed::names,
-    error::{Error, Result},
-    sandbox::{Access, Finished, Job, Mount, ServiceGate, TEST_TASK_VARIABLE, Tier, WriteWatch},
-};
+use crate::error::{Error, Result};
 
 /// The note in the question about a command that is meant for a database.
 pub(in crate::executor) const DATABASE_AT_STAKE: &str = "Your development database is at stake: this command can change it, and undo cannot restore it.";

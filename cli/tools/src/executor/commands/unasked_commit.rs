@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 
 use aiex_checkpoints::named;
 use aiex_contract::PlannedCommit;
+use aiex_project::listing::names;
 use aiex_tool_calls::Commit;
 
 use super::{
     super::unasked_run::Objection, commit::PersonalGit, own_files::FileOwners,
     read_git::ProjectGit, unasked_git::UnaskedGit,
 };
-use crate::{build_seed::names, error::Result};
+use crate::error::Result;
 
 /// A commit as it will be made.
 pub(in crate::executor) struct CommitChoice {

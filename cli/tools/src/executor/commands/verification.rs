@@ -24,23 +24,21 @@ mod verifier;
 
 use std::{collections::BTreeSet, sync::atomic::Ordering};
 
+use aiex_project::{ProjectError, WalkFilter, WorkspacePath, walk};
 use aiex_tool_calls::{PLAN_FILES_MAX, Terms, Verify};
-use aiex_verification::{STEPS, inputs::tree_hash, is_elixir, obstacles::Blocked, skip_rest};
+use aiex_verify::{STEPS, inputs::tree_hash, is_elixir, obstacles::Blocked, skip_rest};
 
 use super::{super::Executor, planted_files::PlantedFileGuard};
 use crate::{
     BaseTree, FileChange, Obstacle, StepStatus, TestChangeRule, ToolStatus, Verdict,
-    VerdictOutcome, VerdictPurpose, VerdictStep,
-    access_log::AccessLog,
-    error::{Error, Result},
-    path::WorkspacePath,
-    walk::{WalkFilter, walk},
+    VerdictOutcome, VerdictPurpose, VerdictStep, access_log::AccessLog, error::Result,
 };
+use own_checks::ProjectChecks;
+use verifier::Verifier;
+
 pub(super) use compile::COMPILE_LIMIT;
 pub(in crate::executor) use format::MixFormatter;
-use own_checks::ProjectChecks;
 pub(in crate::executor) use turn_memory::TurnMemory;
-use verifier::Verifier;
 
 /// A step that was taken, or why it could not be.
 type Taken = std::result::Result<VerdictStep, Blocked>;
@@ -111,7 +109,7 @@ impl Executor {
             | VerdictOutcome::Unchecked(_)
             | VerdictOutcome::NothingToCheck => ToolStatus::Ok,
         };
-        Ok((status, aiex_verification::describe(&verdict), Some(verdict)))
+        Ok((status, aiex_verify::describe(&verdict), Some(verdict)))
     }
 
     fn requested_by(&self, wanted: &Verify, trail: &mut AccessLog) -> Result<Requested> {
@@ -132,7 +130,7 @@ impl Executor {
         {
             let place = self.workspace.place(text).and_then(|place| {
                 match place.root.open_file(&place.path) {
-                    Err(Error::Missing { .. })
+                    Err(ProjectError::Missing { .. })
                         if wanted.confirm
                             || requested.base.paths().any(|path| *path == place.shown) =>
                     {
@@ -141,7 +139,7 @@ impl Executor {
                     opened => opened.map(|_| place.shown),
                 }
             });
-            let path = place.inspect_err(|error| trail.refused("read", text, error))?;
+            let path = place.inspect_err(|error| trail.refused_file("read", text, error))?;
             trail.allowed("read", &path, self.text_or_empty(&path).len() as u64);
             requested.paths.push(path);
         }
@@ -286,11 +284,10 @@ impl Executor {
                 verdict
                     .steps
                     .extend(guard.and_then(|guard| guard.finish(false, None).step()));
-                verdict
-                    .steps
-                    .extend(self.take_sandbox_remark().map(|remark| {
-                        aiex_verification::step("sandbox", StepStatus::Passed, remark, 0)
-                    }));
+                verdict.steps.extend(
+                    self.take_sandbox_remark()
+                        .map(|remark| aiex_verify::step("sandbox", StepStatus::Passed, remark, 0)),
+                );
                 (verdict, blocked)
             });
         } else {

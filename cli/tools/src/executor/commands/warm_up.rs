@@ -2,12 +2,12 @@
 
 use std::{sync::Arc, thread};
 
+use aiex_project::{Lock, WorkspacePath};
+use aiex_sandbox::Tier;
+use aiex_verify::{is_compiled, project_vm::Verb};
+
 use super::{super::Executor, mix::MixRequest, verification::COMPILE_LIMIT};
-use crate::{
-    ToolOutcome, access_log::AccessLog, error::Result, lock::Lock, path::WorkspacePath,
-    sandbox::Tier,
-};
-use aiex_verification::{is_compiled, project_vm::Verb};
+use crate::{ToolOutcome, access_log::AccessLog, error::Result};
 
 impl Executor {
     /// After a call that wrote a source file, under that call's restrictions; its outcome gets the record.
@@ -31,9 +31,11 @@ impl Executor {
         };
         let work = move || {
             // the verdict meets the same failure, and tells it
-            Lock::wait_unless(&silent.build_lock("test"), &silent.cancellation).and_then(|_build| {
-                silent.prepare_vm(&silent.owner(&project), &mut AccessLog::default())
-            })
+            Lock::wait_unless(&silent.build_lock("test"), &silent.cancellation)
+                .map_err(crate::Error::from)
+                .and_then(|_build| {
+                    silent.prepare_vm(&silent.owner(&project), &mut AccessLog::default())
+                })
         };
         if thread::Builder::new()
             .name("warm-up".into())
@@ -59,7 +61,7 @@ impl Executor {
             fields: vec![
                 "whole".to_owned(),
                 String::new(),
-                aiex_verification::warnings::LEADS_NOWHERE.join("\n"),
+                aiex_verify::warnings::LEADS_NOWHERE.join("\n"),
             ],
             limit: crate::Policy::COMMAND_MAX,
         };
@@ -67,7 +69,7 @@ impl Executor {
             .under(restrictions)
             .run_mix(&request, None, &mut AccessLog::default())?;
         Ok((
-            answer.status == aiex_verification::project_vm::VmStatus::Ok,
+            answer.status == aiex_verify::project_vm::VmStatus::Ok,
             answer.finished.combined(),
         ))
     }

@@ -7,13 +7,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use aiex_project::{Root, WorkspacePath, digest::parts_hash, file_copy::copy_tree, listing::names};
+
 use super::super::{Executor, create_private};
-use crate::{
-    Error, Root, TEST_MAPS, WorkspacePath,
-    build_seed::{fetched_versions, names},
-    digest::parts_hash,
-    file_copy::copy_tree,
-};
+use crate::{Error, TEST_MAPS, build_seed::fetched_versions};
 
 /// In the main checkout's state: a file for each worktree, with its root and its state directory.
 const LISTED: &str = "worktrees";

@@ -7,10 +7,11 @@ use std::{
     path::Path,
 };
 
-use aiex_verification::{inputs::Input, test_map::TestMap};
+use aiex_project::{WorkspacePath, mixfile};
+use aiex_verify::{inputs::Input, test_map::TestMap};
 
 use super::verifier::Verifier;
-use crate::{VerdictPurpose, mixfile, path::WorkspacePath};
+use crate::VerdictPurpose;
 
 /// What one run of the compiler covers: a project, or an umbrella.
 pub(super) struct Build {

@@ -1,12 +1,16 @@
 //! The tests step: the test files that have not passed with the present code.
 
-use aiex_contract::StepStatus;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
 
-use aiex_verification::{
+use aiex_contract::StepStatus;
+use aiex_project::{
+    WorkspacePath,
+    clock::{Stopwatch, unique_name},
+};
+use aiex_verify::{
     VerdictPurpose,
     blame::SuiteRun,
     module_names,
@@ -28,13 +32,7 @@ use super::{
     tests_summary::TestsSummary,
     verifier::Verifier,
 };
-use crate::{
-    Executor, VerdictStep,
-    access_log::AccessLog,
-    clock::{Stopwatch, unique_name},
-    error::Result,
-    path::WorkspacePath,
-};
+use crate::{Executor, VerdictStep, access_log::AccessLog, error::Result};
 
 /// One run of test files; their paths are relative to the project.
 pub(super) struct Round<'r> {

@@ -1,19 +1,21 @@
 //! A project that does not compile: whether the change is to blame, and what can be judged all the same.
 
+use aiex_checkpoints::Overlay;
+use aiex_project::WorkspacePath;
+use aiex_verify::{
+    VerdictPurpose, is_same_failure,
+    obstacles::Blocked,
+    telling_line,
+    warnings::{self, CompilerWarning, new_since},
+};
+
 use super::{
     super::project_copy::Copy,
     compile::{Extent, Stopped},
     new_warnings::leaves,
     verifier::Verifier,
 };
-use crate::{access_log::AccessLog, path::WorkspacePath};
-use aiex_checkpoints::Overlay;
-use aiex_verification::{
-    VerdictPurpose, is_same_failure,
-    obstacles::Blocked,
-    telling_line,
-    warnings::{self, CompilerWarning, new_since},
-};
+use crate::access_log::AccessLog;
 
 /// What the reason begins with for which the compile step is skipped.
 pub(super) const AS_BEFORE: &str = "the project did not compile before, either";

@@ -1,4 +1,4 @@
-//! The step `test changes`: makes the runs that `aiex_verification::test_changes` compares. None of them enters the map.
+//! The step `test changes`: makes the runs that `aiex_verify::test_changes` compares. None of them enters the map.
 
 mod new_tests;
 mod old_tests;
@@ -6,7 +6,8 @@ mod old_tests;
 use std::{collections::BTreeSet, fs};
 
 use aiex_checkpoints::Overlay;
-use aiex_verification::{
+use aiex_project::{WorkspacePath, clock::Stopwatch};
+use aiex_verify::{
     blame::{Rerun, SuiteRun},
     mentions, module_names,
     obstacles::{Blocked, GrantStanding, HostMachine},
@@ -24,7 +25,7 @@ use super::{
     test_records::{Suite, file_name, save},
     verifier::Verifier,
 };
-use crate::{Grant, VerdictStep, WorkspacePath, access_log::AccessLog, clock::Stopwatch};
+use crate::{Grant, VerdictStep, access_log::AccessLog};
 
 /// In the state directory: each project's last comparison, with the trees that it is about.
 const LAST_COMPARISON: &str = "test-changes";

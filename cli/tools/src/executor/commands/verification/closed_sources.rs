@@ -1,19 +1,14 @@
 //! Sources that the policy closes are empty in the sandbox. They are read here instead, without running anything, and the
 //! verdict tells their paths and nothing of their texts.
 
-use aiex_contract::StepStatus;
 use std::{collections::BTreeMap, sync::Arc};
 
-use aiex_contract::ClosedFiles;
+use aiex_contract::{ClosedFiles, StepStatus};
+use aiex_project::{Root, WalkFilter, WorkspacePath, walk};
+use aiex_verify::{is_compiled, mentions, module_names, skip_rest, step, stop_at};
 
 use super::{broken_project::AS_BEFORE, verifier::Verifier};
-use crate::{
-    FileChange, Obstacle, Verdict, VerdictStep,
-    confined_directory::Root,
-    path::WorkspacePath,
-    walk::{WalkFilter, walk},
-};
-use aiex_verification::{is_compiled, mentions, module_names, skip_rest, step, stop_at};
+use crate::{FileChange, Obstacle, Verdict, VerdictStep};
 
 /// Uses of removed code that a verdict lists.
 const USES_MAX: usize = 10;
@@ -63,7 +58,7 @@ impl Verifier<'_> {
                 let cause = format!("the check needs files restricted by the policy. {remark}");
                 let remedy = REMEDY.to_owned();
                 let obstacle = Obstacle { cause, remedy };
-                steps.push(aiex_verification::unchecked_step(&name, obstacle.clone()));
+                steps.push(aiex_verify::unchecked_step(&name, obstacle.clone()));
                 stop_at(steps, obstacle);
                 steps[at].detail = said;
             }

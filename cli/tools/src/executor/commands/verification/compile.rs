@@ -1,7 +1,17 @@
 //! The compile step: every project that a change reaches.
 
-use aiex_contract::StepStatus;
 use std::{path::PathBuf, time::Duration};
+
+use aiex_contract::StepStatus;
+use aiex_project::{WorkspacePath, clock::Stopwatch};
+use aiex_verify::{
+    is_source_error, mentions,
+    obstacles::{self, Blocked},
+    project_vm::{Verb, VmStatus},
+    selection::is_test,
+    step,
+    warnings::{self, CompilerWarning},
+};
 
 use super::{
     super::{
@@ -11,17 +21,7 @@ use super::{
     affected_projects::{AffectedProject, Build},
     verifier::Verifier,
 };
-use crate::{
-    VerdictPurpose, VerdictStep, access_log::AccessLog, clock::Stopwatch, path::WorkspacePath,
-};
-use aiex_verification::{
-    is_source_error, mentions,
-    obstacles::{self, Blocked},
-    project_vm::{Verb, VmStatus},
-    selection::is_test,
-    step,
-    warnings::{self, CompilerWarning},
-};
+use crate::{VerdictPurpose, VerdictStep, access_log::AccessLog};
 
 /// Time for all projects of one change.
 pub(in crate::executor::commands) const COMPILE_LIMIT: Duration = Duration::from_secs(300);

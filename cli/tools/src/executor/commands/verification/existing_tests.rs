@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use aiex_project::{Lock, WorkspacePath};
+use aiex_sandbox::output_sanitizing::clip;
 use aiex_tool_calls::RunTests;
+use aiex_verify::{obstacles, project_vm::VmStatus, suite_request::SuiteRequest, tally::labels};
 
 use super::{
     super::{
@@ -17,12 +20,6 @@ use crate::{
     ToolStatus, Verdict,
     access_log::AccessLog,
     error::{Error, Result},
-    lock::Lock,
-    path::WorkspacePath,
-};
-use aiex_verification::{
-    obstacles, output_sanitizing::clip, project_vm::VmStatus, suite_request::SuiteRequest,
-    tally::labels,
 };
 
 /// For all runs of a call: within the time that a node gives it.
@@ -41,7 +38,10 @@ impl Executor {
             .targets_by_project(wanted)
             .inspect_err(|error| trail.refused("execute", "mix test", error))?;
         let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
-        let (tree, stopwatch) = (self.tree_signature(), crate::clock::Stopwatch::start());
+        let (tree, stopwatch) = (
+            self.tree_signature(),
+            aiex_project::clock::Stopwatch::start(),
+        );
         let mut options = Vec::from_iter(
             wanted
                 .seeds

@@ -1,7 +1,14 @@
 //! The format step, and the formatting of texts before they are written: one request to Mix for all of a project.
 
-use aiex_contract::StepStatus;
 use std::collections::BTreeMap;
+
+use aiex_contract::StepStatus;
+use aiex_project::{Lock, WorkspacePath, clock::Stopwatch, digest::parts_hash};
+use aiex_verify::{
+    is_elixir, obstacles,
+    project_vm::{Verb, VmStatus},
+    step, telling_line,
+};
 
 use super::{
     super::{
@@ -10,15 +17,7 @@ use super::{
     },
     compile::COMPILE_LIMIT,
 };
-use crate::{
-    FileChange, VerdictStep, access_log::AccessLog, clock::Stopwatch, digest::parts_hash,
-    error::Result, lock::Lock, path::WorkspacePath,
-};
-use aiex_verification::{
-    is_elixir, obstacles,
-    project_vm::{Verb, VmStatus},
-    step, telling_line,
-};
+use crate::{FileChange, VerdictStep, access_log::AccessLog, error::Result};
 
 /// What Mix says of a plugin, or of a name in `import_deps`, that the environment does not have.
 const ONLY_IN_DEV: [&str; 2] = ["cannot be found", "Unknown dependency"];

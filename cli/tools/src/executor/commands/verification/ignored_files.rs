@@ -2,10 +2,11 @@
 
 use std::{fmt, fs::File, os::unix::fs::MetadataExt as _};
 
+use aiex_project::{WorkspacePath, clock::today_ms};
 use aiex_project_files::is_fetched_or_built;
-use aiex_verification::inputs::IgnoredFiles;
+use aiex_verify::inputs::IgnoredFiles;
 
-use crate::{Executor, WorkspacePath, clock::today_ms};
+use crate::Executor;
 
 /// As they were when this was made.
 pub(super) struct IgnoredOnDisk {

@@ -6,7 +6,8 @@ use std::{
 };
 
 use aiex_contract::{MIGRATIONS_STEP, Obstacle};
-use aiex_verification::{
+use aiex_project::{Lock, WorkspacePath, clock::Stopwatch};
+use aiex_verify::{
     is_compiled,
     migrations::{MigrationChange, Rehearsal, RehearsalInputs, is_migration, judge},
     obstacles::{self, Blocked},
@@ -18,10 +19,7 @@ use super::{
     super::{super::Executor, mix::MixRequest},
     verifier::Verifier,
 };
-use crate::{
-    BaseTree, FileChange, VerdictPurpose, VerdictStep, access_log::AccessLog, clock::Stopwatch,
-    lock::Lock, path::WorkspacePath,
-};
+use crate::{BaseTree, FileChange, VerdictPurpose, VerdictStep, access_log::AccessLog};
 
 type WantedMigrations = BTreeMap<String, MigrationChange>;
 

@@ -3,7 +3,8 @@
 use std::{fs, path::PathBuf};
 
 use aiex_checkpoints::Overlay;
-use aiex_verification::{
+use aiex_project::{WorkspacePath, listing::names};
+use aiex_verify::{
     mentions, module_names,
     warnings::{self, CompilerWarning, new_since},
 };
@@ -13,7 +14,7 @@ use super::{
     compile::{Compiled, Extent, StepResult, Stopped},
     verifier::Verifier,
 };
-use crate::{FileChange, WorkspacePath, access_log::AccessLog, build_seed::names};
+use crate::{FileChange, access_log::AccessLog};
 
 const DIRECTORY: &str = "tree-warnings";
 /// The oldest go first. Losing one costs a compile of the base, no more.

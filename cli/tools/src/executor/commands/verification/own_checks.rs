@@ -1,22 +1,21 @@
 //! The project's own checks, such as `mix credo`: further steps of a verdict, once the person has granted them.
 
-use aiex_contract::StepStatus;
 use std::{collections::BTreeSet, path::Path};
 
+use aiex_contract::StepStatus;
+use aiex_project::{Lock, WorkspacePath};
+use aiex_sandbox::Finished;
 use aiex_tool_calls::RunCommand;
+use aiex_verify::{
+    obstacles::{GrantStanding, HostMachine},
+    step, unchecked_step,
+};
 
 use super::super::{
     super::Executor, exchange::Exchange, mix_in_scripts, project_copy::Copy,
     sandbox_job_builder::Start,
 };
-use crate::{
-    Grant, Obstacle, Policy, VerdictStep, access_log::AccessLog, error::Result, lock::Lock,
-    path::WorkspacePath, sandbox::Finished,
-};
-use aiex_verification::{
-    obstacles::{GrantStanding, HostMachine},
-    step, unchecked_step,
-};
+use crate::{Grant, Obstacle, Policy, VerdictStep, access_log::AccessLog, error::Result};
 
 /// The shell's exit code for a program that is not there.
 const EXIT_NOT_FOUND: i32 = 127;
@@ -68,6 +67,7 @@ impl ProjectChecks<'_> {
     pub(super) fn required_step(&self, script: &str, trail: &mut AccessLog) -> VerdictStep {
         // without a change, nothing has been built yet
         let built = Lock::wait_unless(&self.tools.build_lock("test"), &self.tools.cancellation)
+            .map_err(crate::Error::from)
             .and_then(|_build| self.tools.follow_build(&WorkspacePath::root(), "test"));
         if let Err(error) = built {
             trail.refused("execute", script, &error);

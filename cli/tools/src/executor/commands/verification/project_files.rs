@@ -2,17 +2,14 @@
 
 use std::fs;
 
-use aiex_verification::{
+use aiex_project::{Root, WalkFilter, WorkspacePath, listing::names, walk};
+use aiex_verify::{
     inputs::{FileHashes, hash},
     test_map::TestMap,
 };
 
 use super::super::super::Executor;
-use crate::{
-    BaseTree, Root, TEST_MAPS, WorkspacePath,
-    build_seed::names,
-    walk::{WalkFilter, walk},
-};
+use crate::{BaseTree, TEST_MAPS};
 
 impl Executor {
     /// Of the files that project code sees; none in a project that is too large to know, where nothing is recorded then.

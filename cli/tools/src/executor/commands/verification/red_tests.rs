@@ -6,13 +6,11 @@ use std::{
 };
 
 use aiex_contract::TestStandings;
+use aiex_project::WorkspacePath;
+use aiex_sandbox::output_sanitizing::clip;
+use aiex_verify::tally::{TalliedTest, Tally};
 
 use super::super::super::Executor;
-use crate::path::WorkspacePath;
-use aiex_verification::{
-    output_sanitizing::clip,
-    tally::{TalliedTest, Tally},
-};
 
 /// Names in one list; more are counted.
 pub(super) const NAMES_MAX: usize = 150;

@@ -1,9 +1,10 @@
-//! Makes the runs that `aiex_verification::blame` asks for.
+//! Makes the runs that `aiex_verify::blame` asks for.
 
 use std::collections::BTreeSet;
 
 use aiex_checkpoints::Overlay;
-use aiex_verification::{
+use aiex_project::WorkspacePath;
+use aiex_verify::{
     blame::{self, Blame, Inquiry, Rerun, SuiteRun, Undecided},
     obstacles::Blocked,
     project_vm::{PROGRESS, Verb, VmStatus},
@@ -20,7 +21,7 @@ use super::{
     affected_tests::{Round, tally},
     verifier::Verifier,
 };
-use crate::{Error, WorkspacePath, access_log::AccessLog};
+use crate::{Error, access_log::AccessLog};
 
 /// Runs in the base that are remembered before all are forgotten.
 const BASE_RUNS_MAX: usize = 200;

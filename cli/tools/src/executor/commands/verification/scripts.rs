@@ -1,13 +1,10 @@
 //! Adds to a refactoring's verdict the scripts that still have the old name.
 
-use aiex_verification::{scripts, warnings};
+use aiex_project::{WalkFilter, WorkspacePath, walk};
+use aiex_verify::{scripts, warnings};
 
 use super::verifier::Verifier;
-use crate::{
-    Verdict,
-    path::WorkspacePath,
-    walk::{WalkFilter, walk},
-};
+use crate::Verdict;
 
 /// Lines of scripts that a verdict lists; the rest is counted.
 const USES_MAX: usize = 10;

@@ -10,7 +10,8 @@ use std::{
     sync::Arc,
 };
 
-use aiex_verification::{
+use aiex_project::{Root, WorkspacePath, digest::parts_hash, listing::names};
+use aiex_verify::{
     beam::CompiledModule,
     inputs::{Inputs, MachineSetUp},
     kept_tests::KeptTests,
@@ -33,12 +34,7 @@ use super::{
     ignored_files::IgnoredOnDisk,
     verifier::Verifier,
 };
-use crate::{
-    Root, TEST_MAPS, WorkspacePath,
-    access_log::AccessLog,
-    build_seed::{names, source_files},
-    digest::parts_hash,
-};
+use crate::{TEST_MAPS, access_log::AccessLog, build_seed::source_files};
 
 const KEPT_TESTS: &str = "kept-tests";
 
@@ -225,7 +221,7 @@ impl Verifier<'_> {
             .files
             .iter()
             .filter(|(_, outcome)| **outcome != FileOutcome::LeftOut);
-        let red = aiex_verification::tally::files_of(&finished.run.tally.failures());
+        let red = aiex_verify::tally::files_of(&finished.run.tally.failures());
         let ran = Vec::from_iter(ran.map(|(file, _)| file).chain(&red).map(path_of));
         suite.map.update(&ran, passed, &suite.now, self.is_warm());
         self.save_map(suite);

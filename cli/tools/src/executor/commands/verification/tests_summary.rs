@@ -1,16 +1,16 @@
 //! What the tests step says: how many files ran, why the others did not, and which changed functions no test ran.
 
-use aiex_contract::StepStatus;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
 
-use aiex_contract::{TestFiles, TestStandings};
-use aiex_verification::{
+use aiex_contract::{StepStatus, TestFiles, TestStandings};
+use aiex_project::{WorkspacePath, clock::Stopwatch};
+use aiex_sandbox::output_sanitizing::clip;
+use aiex_verify::{
     blame::{Blame, too_few_pass},
     obstacles::Blocked,
-    output_sanitizing::clip,
     selection::TestSelection,
     step,
     suite_report::SuiteReport,
@@ -18,7 +18,7 @@ use aiex_verification::{
 };
 
 use super::red_tests::{self, NAMES_MAX};
-use crate::{TestOptions, VerdictStep, WorkspacePath, clock::Stopwatch};
+use crate::{TestOptions, VerdictStep};
 
 const DETAIL_BYTES_MAX: usize = 40 << 10;
 /// Failed files in the command that repeats them.

@@ -5,18 +5,19 @@ use std::{
     sync::{MutexGuard, PoisonError},
 };
 
+use aiex_project::WorkspacePath;
+use aiex_verify::blame::SuiteRun;
+
 use super::super::super::{
     Executor, built_directories::BuiltDirectories, session_record::SessionRecord,
 };
-use crate::path::WorkspacePath;
-use aiex_verification::blame::SuiteRun;
 
 #[derive(Debug, Default)]
 pub(in crate::executor) struct TurnMemory {
     /// Runs in trees of a base, each under a hash of that tree and of all else that it ran with.
     pub(super) base_runs: BTreeMap<String, SuiteRun>,
     /// Under `--watch`: failures that the base was seen to have.
-    pub(super) old_failures: Vec<aiex_verification::tally::TalliedTest>,
+    pub(super) old_failures: Vec<aiex_verify::tally::TalliedTest>,
     /// The hash of that base.
     pub(super) watched_base: u64,
     /// A worker's base, with its store.

@@ -2,15 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use aiex_verification::{blame::SuiteRun, project_vm::VmStatus};
+use aiex_project::{WalkFilter, WorkspacePath, listing::signature, walk};
+use aiex_verify::{blame::SuiteRun, project_vm::VmStatus};
 
 use super::{super::super::Executor, affected_tests::FinishedRun};
-use crate::{
-    Verdict,
-    build_seed::signature,
-    path::WorkspacePath,
-    walk::{WalkFilter, walk},
-};
+use crate::Verdict;
 
 /// Each with the signature that the tree had when it began. A command forgets them: it may have changed a database.
 #[derive(Debug, Default)]

@@ -10,7 +10,8 @@ use std::{
 
 use aiex_checkpoints::{Blob, Overlay};
 use aiex_contract::MIGRATIONS_STEP;
-use aiex_verification::{
+use aiex_project::{Lock, WorkspacePath, clock::Stopwatch, digest::parts_hash};
+use aiex_verify::{
     inputs::{FileHashes, hash, tree_hash, with_mode},
     obstacles::Blocked,
     skip_rest, stop_at,
@@ -21,8 +22,7 @@ use super::{
     migrations::MigrationRunner,
 };
 use crate::{
-    FileChange, Obstacle, StepStatus, Verdict, VerdictPurpose, VerdictStep, WorkspacePath,
-    access_log::AccessLog, clock::Stopwatch, digest::parts_hash, lock::Lock,
+    FileChange, Obstacle, StepStatus, Verdict, VerdictPurpose, VerdictStep, access_log::AccessLog,
 };
 
 /// As ExUnit's own.
@@ -120,7 +120,7 @@ impl<'v> Verifier<'v> {
         trail: &mut AccessLog,
     ) -> Result<(), Blocked> {
         let tools = self.tools;
-        steps.push(aiex_verification::parse(
+        steps.push(aiex_verify::parse(
             &self.changes,
             tools.config.syntax.as_deref(),
         ));
@@ -243,7 +243,7 @@ impl<'v> Verifier<'v> {
         let elixir = tools
             .toolchain()
             .ok()
-            .map(|found| crate::build_seed::signature(found.program("elixir").canonicalize()));
+            .map(|found| aiex_project::listing::signature(found.program("elixir").canonicalize()));
         let lock = self
             .files
             .get(tools.owner(project).child("mix.lock").as_str());

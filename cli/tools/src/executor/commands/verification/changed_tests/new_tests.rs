@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use aiex_verification::{
+use aiex_verify::{
     blame::SuiteRun,
     is_compiled, is_source_error,
     obstacles::Blocked,

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::atomic::AtomicBool};
 
-use aiex_verification::{obstacles::Blocked, tally::files_of};
+use aiex_verify::{obstacles::Blocked, tally::files_of};
 
 use super::{TestComparison, Verifier, within};
 use crate::{Executor, access_log::AccessLog};

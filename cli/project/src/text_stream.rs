@@ -1,0 +1,120 @@
+//! A file of any size and encoding as a stream of UTF-8, for the tools that only look. Its memory does not grow with the file.
+//!
+//! UTF-16 is known by its byte-order mark; other bytes that are not UTF-8 are read as Latin-1. Nothing read here is
+//! written back: edits take files whole, and only as UTF-8.
+
+use std::{
+    fs::File,
+    io::{self, Read},
+};
+
+use encoding_rs_io::{DecodeReaderBytes, DecodeReaderBytesBuilder};
+
+use crate::{
+    confined_directory::Root,
+    error::{ProjectError, Result},
+    path::WorkspacePath,
+};
+
+/// Largest file that is read or searched.
+const STREAM_BYTES_MAX: u64 = 4 << 30;
+/// A NUL among this many first bytes makes a file binary, as for Git. A later one is read as U+FFFD.
+const BINARY_WITHIN_BYTES: usize = 8_000;
+/// Bytes that are decoded at a time.
+const PIECE_BYTES: u64 = 32 << 10;
+
+/// An open file; it ends where the file ended when it was opened.
+pub struct TextStream {
+    pub size_bytes: u64,
+    source: DecodeReaderBytes<io::Take<File>, Vec<u8>>,
+    /// Read and not decoded yet: the first piece, later the start of a character that a piece has cut.
+    raw: Vec<u8>,
+    decoded: io::Cursor<Vec<u8>>,
+}
+
+impl TextStream {
+    /// # Errors
+    /// Everything that is not a readable, regular file of at most 4 GiB, and [`ProjectError::Binary`].
+    pub fn open(root: &Root, path: &WorkspacePath) -> Result<Self> {
+        let failed = |error| ProjectError::io(format!("reading {path}"), error);
+        let file = File::from(root.open_file(path)?);
+        let size_bytes = file.metadata().map_err(failed)?.len();
+        if size_bytes > STREAM_BYTES_MAX {
+            return Err(ProjectError::TooLarge {
+                path: path.to_string(),
+                bytes: size_bytes,
+                limit: STREAM_BYTES_MAX,
+            });
+        }
+        let mut decoder = DecodeReaderBytesBuilder::new();
+        let decoder = decoder.utf8_passthru(true).strip_bom(true);
+        let mut stream = Self {
+            size_bytes,
+            source: decoder.build(file.take(size_bytes)),
+            raw: Vec::new(),
+            decoded: io::Cursor::default(),
+        };
+        stream.read_piece().map_err(failed)?;
+        let mut start = stream.raw.iter().take(BINARY_WITHIN_BYTES);
+        match start.position(|byte| *byte == 0) {
+            None => Ok(stream),
+            Some(offset) => Err(ProjectError::Binary {
+                path: path.to_string(),
+                offset,
+            }),
+        }
+    }
+
+    /// False at the end of the file.
+    fn read_piece(&mut self) -> io::Result<bool> {
+        let mut piece = (&mut self.source).take(PIECE_BYTES);
+        Ok(piece.read_to_end(&mut self.raw)? > 0)
+    }
+
+    fn decode_piece(&mut self) -> io::Result<()> {
+        let goes_on = self.read_piece()?;
+        let (mut text, mut rest) = (String::new(), self.raw.as_slice());
+        loop {
+            let error = match str::from_utf8(rest) {
+                Ok(valid) => {
+                    text.push_str(valid);
+                    rest = &[];
+                    break;
+                }
+                Err(error) => error,
+            };
+            let (valid, invalid) = rest.split_at(error.valid_up_to());
+            text.push_str(&String::from_utf8_lossy(valid));
+            if goes_on && error.error_len().is_none() {
+                rest = invalid;
+                break;
+            }
+            text.push(match invalid[0] {
+                printable @ 0xa0.. => char::from(printable),
+                _ => char::REPLACEMENT_CHARACTER,
+            });
+            rest = &invalid[1..];
+        }
+        self.raw = rest.to_vec();
+        if text.contains('\0') {
+            text = text.replace('\0', "\u{fffd}");
+        }
+        self.decoded = io::Cursor::new(text.into_bytes());
+        Ok(())
+    }
+}
+
+impl Read for TextStream {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            let count = self.decoded.read(buffer)?;
+            if count > 0 || buffer.is_empty() {
+                return Ok(count);
+            }
+            self.decode_piece()?;
+            if self.raw.is_empty() && self.decoded.get_ref().is_empty() {
+                return Ok(0);
+            }
+        }
+    }
+}
