@@ -24,7 +24,7 @@ pub(crate) use budget::{
     BudgetSubject, CreateBudget, CreatePrice, CreateTeam, ImportPrices, ListRefusals, ReleaseWhat,
     RemoveWhat, ShowUsage, UsageBy, micro_dollars,
 };
-use clap::{Args, Parser, Subcommand, ValueHint};
+use clap::{Args, CommandFactory as _, Parser, Subcommand, ValueHint};
 pub(crate) use code_and_cluster::{
     AnalyzeCode, AnalyzeTests, AnalyzeWhat, Complete, DecommissionNode, DecommissionWhat,
     DrainNode, DrainWhat, ExplainCode, ExplainWhat, ListWhat, Local, Man, RevokeWhat, ServeWhat,
@@ -64,6 +64,7 @@ pub(crate) use update::{
 /// Reads the command line. Help and versions come back as errors, as `clap` does it.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
     let arguments = help::as_option(arguments.into_iter().collect());
+    let arguments = crate::commands::test::with_mix_options_last(arguments, Cli::command);
     help::of_program(&arguments).map_or_else(|| Cli::try_parse_from(arguments), Err)
 }
 
@@ -92,6 +93,7 @@ pub(crate) struct Cli {
 
 const AFTER_LONG_HELP: &str = "\
 Examples:
+  aiex test                               in place of mix test
   aiex explain code lib/shop/cart.ex      what a file is for and what looks risky
   aiex ask \"why does this GenServer block?\"
   aiex create tests Shop.Cart             write tests and keep those that pass
@@ -135,6 +137,8 @@ pub(crate) enum Command {
     Chat(Chat),
     /// Ask a question or give an instruction
     Ask(Ask),
+    /// Run the tests that have not passed with the present code
+    Test(crate::commands::test::Test),
     /// Explain code
     Explain(ExplainWhat),
     /// Analyze code on this machine

@@ -106,6 +106,7 @@ mod show_worker;
 mod start_local;
 mod stop_local;
 mod take_session;
+pub(crate) mod test;
 mod test_measurement;
 mod undo;
 mod unknown_names;
@@ -136,6 +137,7 @@ use clap::error::ErrorKind;
 pub(crate) const fn is_stream(command: &Command) -> bool {
     match command {
         Command::Chat(_) | Command::Attach(_) | Command::Watch(_) | Command::Serve(_) => true,
+        Command::Test(args) => args.watch,
         Command::Verify(VerifyWhat::Changes(args)) => args.watch,
         _ => false,
     }
@@ -244,6 +246,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         } => login::login(invocation, device, id_token_stdin),
         Command::Logout => login::logout(invocation),
         Command::Verify(VerifyWhat::Changes(args)) => verify_changes::run(invocation, &args),
+        Command::Test(args) => test::run(invocation, args),
         Command::Verify(VerifyWhat::Audit(args)) => verify_audit::run(invocation, &args),
         Command::Prove(ProveWhat::Audit { directory, record }) => {
             verify_audit::prove(invocation, &directory, record)

@@ -122,7 +122,7 @@ pub(crate) async fn checkup(
 pub(crate) async fn with_offers<T>(
     host: &mut ToolHost,
     invocation: &Invocation,
-    mut answered: tokio::sync::oneshot::Receiver<T>,
+    mut answered: impl Future<Output = Result<T, tokio::sync::oneshot::error::RecvError>> + Unpin,
 ) -> Result<T, Error> {
     let mut progress = host.progress.clone();
     loop {

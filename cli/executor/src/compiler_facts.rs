@@ -9,7 +9,7 @@ use aiex_contract::ClosedFiles;
 use aiex_mcp::{ToolReply, code_tools};
 use aiex_tools::{BuildFacts, SourceTexts};
 use aiex_verify::beam::{CompiledCall, CompiledModule};
-use aiex_verify::{inputs::Input, selection::is_test};
+use aiex_verify::{inputs::Input, selection::has_default_test_name};
 use serde_json::Value;
 use std::collections::{BTreeMap, HashMap};
 
@@ -241,7 +241,10 @@ fn with_records(by_calls: &str, graph: &CodeGraph, recorded: &BTreeMap<&str, boo
             && !(has_run && line.split(':').next().and_then(|it| recorded.get(it)) == Some(&false))
     });
     let listed = code_tools::listed(ran.chain(calling.map(str::to_owned)));
-    let all = graph.files().filter(|it| is_test(&it.path)).count();
+    let all = graph
+        .files()
+        .filter(|it| has_default_test_name(&it.path))
+        .count();
     match all.saturating_sub(recorded.len()) {
         0 => listed,
         unknown => format!(

@@ -249,11 +249,22 @@ impl ToolHost {
     pub fn verify(
         &self,
 
-        requested: aiex_tools::Requested,
+        requested: aiex_tools::Request,
     ) -> Result<oneshot::Receiver<aiex_tools::Result<aiex_tools::Verdict>>, Error> {
         let (answer, answered) = oneshot::channel();
         self.ask(HostRequest::Verify(requested, answer))
             .map(|()| answered)
+    }
+
+    /// Does the same as [`ToolHost::verify`] under the restrictions of the cluster's policy.
+    pub fn verify_restricted(
+        &self,
+        request: aiex_tools::Request,
+        restrictions: Restrictions,
+    ) -> Result<oneshot::Receiver<ToolOutcome>, Error> {
+        let (answer, answered) = oneshot::channel();
+        self.ask(HostRequest::VerifyRestricted(request, restrictions, answer))?;
+        Ok(answered)
     }
 
     /// Rehearses all migrations; offers come as for [`ToolHost::checkup`].

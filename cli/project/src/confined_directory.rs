@@ -131,6 +131,12 @@ impl Root {
         &self.location
     }
 
+    /// Returns the text of a file, or an empty text if the path is not valid or the file cannot be read as text.
+    pub fn text_or_empty(&self, path: &str) -> String {
+        let file = WorkspacePath::parse(path).and_then(|path| self.read_text(&path));
+        file.map(|file| file.content).unwrap_or_default()
+    }
+
     /// Reads a text file whole.
     ///
     /// # Errors

@@ -221,7 +221,7 @@ mod tests {
             variables: &Default::default(),
         };
         let policy = crate::SandboxPolicy {
-            sandbox: Some(Tier::Unsandboxed),
+            tier: Some(Tier::Unsandboxed),
             allow_unsandboxed: true,
             ..Default::default()
         };

@@ -7,7 +7,7 @@ use std::ffi::OsString;
 const HEADINGS: [(&str, &str); 8] = [
     (
         "Work on code",
-        "chat ask explain analyze refactor create update review verify run",
+        "chat ask test explain analyze refactor create update review verify run",
     ),
     ("Work in the background", "send take publish"),
     ("Undo and checkpoints", "undo rewind restore compare tag"),

@@ -1,7 +1,6 @@
 //! The command line as people type it, and the help as they read it.
 
 use super::*;
-use clap::CommandFactory as _;
 use clap::error::ErrorKind;
 
 fn parse_line(line: &str) -> Result<Cli, clap::Error> {

@@ -96,9 +96,9 @@ impl ReviewChanges {
 
 /// Compile the changes and run the tests that they affect, without a model
 ///
-/// Runs the test files that have not passed with the present code. The first run tests everything and records what each
-/// file uses; so does the first with other options for mix test, unless it has paths. A test that also fails without the
-/// changes is named and not counted. Exit 6 when the verdict fails, 8 when it could not be checked.
+/// It does what `aiex test` does, and also checks the format, new warnings, migrations and what happened to the tests. A
+/// test that fails in the same way without the changes is named and not counted. If nothing has changed, every failure
+/// counts. Exit 6 when the verdict fails, and 8 when it could not be checked.
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Examples:
@@ -114,13 +114,13 @@ pub(crate) struct VerifyChanges {
     /// Verify again whenever a file changes, until Ctrl-C
     #[arg(long)]
     pub(crate) watch: bool,
-    /// Run every test file, even without changes, and count every failure
+    /// Run every test file, even those that have passed, and count every failure
     #[arg(long)]
     pub(crate) all: bool,
     /// Keep the test map in this directory, for example one that CI caches
     #[arg(long, value_name = "DIR")]
     pub(crate) map: Option<std::path::PathBuf>,
-    /// Run only these tests, even without changes, and count every failure
+    /// Run only these tests, or those that these files affect, and count every failure
     #[arg(value_name = "PATH[:LINE]")]
     pub(crate) paths: Vec<String>,
     /// Passed on to mix test

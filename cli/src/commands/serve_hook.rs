@@ -128,22 +128,18 @@ impl HookCall<'_> {
         last: &mut LastStop,
     ) -> Result<Option<StopReply>, Error> {
         let mut tree = self.tree(root)?;
-        let Some(key) = tree.work(session)? else {
+        let Some(changes) = tree.changes(session)? else {
             *last = LastStop::default();
             return Ok(None);
         };
+        let key = changes.key.clone();
         if std::mem::replace(&mut last.told, key.clone()) == key {
             return Ok(None);
         }
         let verdict = match tree.known_verdict(&key) {
             Some(verdict) => verdict,
             None => {
-                let outcome = tree.verify(
-                    session,
-                    &key,
-                    aiex_executor::request_id(),
-                    Restrictions::default(),
-                )?;
+                let outcome = tree.verify(session, changes, Restrictions::default())?;
                 outcome.verdict.ok_or_else(|| {
                     Error::refused(ErrorCode::Internal, outcome.output, "see: aiex doctor")
                 })?

@@ -1,67 +1,92 @@
-//! `aiex verify changes`: the verdict on the working tree, without a model or a node.
+//! `aiex verify changes`: the verdict on the working tree, without a model or a node. `aiex test` shares this code.
 
+mod report;
 mod saves;
 mod test_options;
 
 use std::{collections::BTreeSet, path::Path, sync::Arc};
 
-use aiex_contract::{ErrorCode, Verdict, VerdictOutcome};
+use aiex_contract::{ErrorCode, Verdict};
 use aiex_executor::tool_host::ToolHost;
 use aiex_tool_calls::Verify;
-use aiex_tools::{Echo, Executor, ProjectError, Requested, VerdictPurpose};
-use serde::Serialize;
+use aiex_tools::{
+    BaseTree, Caller, Echo, Executor, ProjectError, Request, TestOptions, VerdictPurpose,
+    WorkspacePath,
+};
 
 use crate::{
     args::VerifyChanges,
     error::Error,
     exit_code::Exit,
-    invocation::Invocation,
+    invocation::{Invocation, Workplace},
     output::printable,
-    present::{plan::one_line, verification_line::ladder},
     runtime::to_end,
     single_calls::with_offers,
-    theme::Theme,
 };
+use report::Report;
 
-/// Pieces of ExUnit's output that may wait to be printed.
+/// At most this many pieces of ExUnit's output wait to be printed.
 const ECHOED_MAX: usize = 256;
 
-#[derive(Debug, Serialize)]
-struct VerifiedChanges {
-    scope: String,
-    files: Vec<String>,
-    /// Their staged content differs from the working tree, and was not verified.
-    partly_staged: Vec<String>,
-    /// One of them is as in the last commit in the working tree.
-    #[serde(skip)]
-    has_only_staged_change: bool,
-    /// Paths and options for `mix test`; with any, the verdict may not be about the whole suite.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    test_arguments: Vec<String>,
-    /// `None` when there was nothing to verify.
-    verdict: Option<Verdict>,
+/// The two questions that a verdict can answer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Question {
+    /// Would `mix test` succeed? The answer needs no base.
+    IsSuiteGreen,
+    /// What did the change do? Without a change, this becomes the first question.
+    WhatDidChangeDo,
+}
+
+/// One command, which gives a verdict once, or after each save.
+struct Verification<'v> {
+    invocation: &'v Invocation,
+    workplace: &'v Workplace,
+    args: &'v VerifyChanges,
+    question: Question,
+    tests: TestOptions,
 }
 
 pub(super) fn run(invocation: &Invocation, args: &VerifyChanges) -> Result<Exit, Error> {
+    answer(invocation, args, Question::WhatDidChangeDo)
+}
+
+pub(super) fn answer(
+    invocation: &Invocation,
+    args: &VerifyChanges,
+    question: Question,
+) -> Result<Exit, Error> {
     let (workplace, settings) = (invocation.workplace()?, invocation.settings(None)?);
     if let Some(reason) = workplace.limits().refusal(Verify::NAME) {
-        return Err(Error::refused(
-            ErrorCode::PermissionDenied,
-            reason,
-            "change .aiex.toml, or run mix test yourself",
-        ));
+        let hint = "change .aiex.toml, or run mix test yourself";
+        return Err(Error::refused(ErrorCode::PermissionDenied, reason, hint));
     }
+
+    let (cwd, root) = (&invocation.environment.cwd, &workplace.project.root);
+    let verification = Verification {
+        invocation,
+        workplace: &workplace,
+        args,
+        question,
+        tests: test_options::test_options(args, question, cwd, root)?,
+    };
+
     let starting = ToolHost::start(invocation.tools_place(&workplace, &settings))?;
     to_end(async {
         let mut host = starting.ready().await?;
         let exit = invocation
             .interrupt
-            .or(verify(invocation, &mut host, args, &workplace))
+            .or(verification.repeat(&mut host))
             .await;
         host.cancel();
+
         match exit {
-            Ok(Exit::NotChecked) if settings.allow_unchecked => Ok(Exit::Done),
-            // the usual end of a watch; a program that reads JSON still gets its last object
+            // `aiex test` stands in for `mix test`, so it never succeeds without evidence.
+            Ok(Exit::NotChecked)
+                if settings.allow_unchecked && question == Question::WhatDidChangeDo =>
+            {
+                Ok(Exit::Done)
+            }
+            // This is the usual end of a watch. A program that reads JSON still gets a last object.
             Err(Error::Interrupted) if args.watch && !invocation.output.json => {
                 invocation.output.rest();
                 Ok(Exit::Interrupted)
@@ -71,152 +96,204 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyChanges) -> Result<Exit,
     })
 }
 
-async fn verify(
-    invocation: &Invocation,
-    host: &mut ToolHost,
-    args: &VerifyChanges,
-    workplace: &crate::invocation::Workplace,
-) -> Result<Exit, Error> {
-    let root = &workplace.project.root;
-    let output = &invocation.output;
-    let tests = test_options::test_options(args, &invocation.environment.cwd, root)?;
-    let mut saves = saves::Saves::new(host.executor.file_hashes());
-    loop {
-        let mut requested = Requested::new(VerdictPurpose::Request, Default::default());
-        if !tests.paths.is_empty() {
-            requested.purpose = VerdictPurpose::WholeSuite;
-            requested.paths = tests
-                .paths
-                .iter()
-                .map(|(path, _)| directory_of(path, root))
-                .collect();
-        } else if args.all {
-            requested.purpose = VerdictPurpose::WholeSuite;
-            requested.paths = aiex_tools::suite_projects(saves.files.keys().map(String::as_str));
+impl Verification<'_> {
+    /// Gives and prints the verdict. Under `--watch`, it does so again after each save.
+    async fn repeat(&self, host: &mut ToolHost) -> Result<Exit, Error> {
+        let output = &self.invocation.output;
+        let mut saves = saves::Saves::new(host.executor.file_hashes());
+
+        loop {
+            let projects = aiex_tools::suite_projects(saves.files.keys().map(String::as_str));
+            let report = self.verify(host, projects).await?;
+            output.rest();
+
+            match self.print(&report) {
+                Err(Error::BrokenPipe) if !(self.args.watch && output.json) => {
+                    return Ok(report.exit());
+                }
+                printed => printed?,
+            }
+            if !self.args.watch {
+                return Ok(report.exit());
+            }
+
+            output.progress("waiting for changes; Ctrl-C stops");
+            saves
+                .next(&host.executor, &self.workplace.project.root, output)
+                .await?;
         }
-        requested.tests = tests.clone();
-        if !args.watch && tests.paths.is_empty() {
-            requested.test_changes = workplace.settings.test_changes();
+    }
+
+    /// Gives one verdict. `projects` are the directories of the tree's Mix projects.
+    async fn verify(&self, host: &mut ToolHost, projects: Vec<String>) -> Result<Report, Error> {
+        let mut request = Request::new(VerdictPurpose::Tests, BaseTree::default());
+        let (mut scope, mut staged) = (None, None);
+
+        if self.question == Question::WhatDidChangeDo {
+            self.invocation.output.progress("reading the changes");
+
+            // The staged changes are read meanwhile, so that the verdict does not wait for them.
+            let executor = Arc::clone(&host.executor);
+            staged = Some(tokio::task::spawn_blocking(move || {
+                partly_staged(&executor)
+            }));
+
+            request = self.request_for_change(self.base(&host.executor)?);
+            scope = Some(match &self.args.since {
+                Some(revision) => format!("since {revision}"),
+                None => "that are not committed".to_owned(),
+            });
         }
-        let report = once(invocation, host, args, requested).await?;
-        output.rest();
-        if let Some(obstacle) = report.verdict.as_ref().and_then(Verdict::obstacle)
-            && !args.arguments.is_empty()
+
+        request.tests = self.tests.clone();
+        request.paths = self.named_projects(&request, projects)?;
+        if self.args.watch {
+            request.caller = Caller::Watcher;
+        }
+
+        let files = request.base.paths().cloned().collect();
+        let verdict = verdict(self.invocation, host, request).await?;
+        let (partly_staged, has_only_staged_change) = match staged {
+            Some(staged) => staged
+                .await
+                .map_err(|_| Error::internal("reading the staged changes was interrupted"))??,
+            None => Default::default(),
+        };
+
+        Ok(Report {
+            scope,
+            files,
+            partly_staged,
+            has_only_staged_change,
+            test_arguments: [&self.args.paths[..], &self.args.arguments].concat(),
+            verdict,
+        })
+    }
+
+    fn base(&self, executor: &Executor) -> Result<BaseTree, Error> {
+        let error = match executor
+            .git()
+            .base_since(self.args.since.as_deref().unwrap_or("HEAD"))
+        {
+            Ok(base) => return Ok(base),
+            Err(error) => error,
+        };
+
+        let hint = match error {
+            aiex_tools::Error::Project(ProjectError::NoRepository) if self.needs_no_change() => {
+                return Ok(BaseTree::default());
+            }
+            aiex_tools::Error::Project(ProjectError::NoRepository) => "without Git, run: aiex test",
+            aiex_tools::Error::Project(ProjectError::Git { .. }) => {
+                "check the revision; `git branch --all` lists the branches"
+            }
+            _ => error.hint(),
+        };
+        Err(Error::refused(ErrorCode::NotFound, error.to_string(), hint))
+    }
+
+    fn needs_no_change(&self) -> bool {
+        self.args.all || !self.tests.paths.is_empty()
+    }
+
+    fn request_for_change(&self, base: BaseTree) -> Request {
+        // Without a change there is nothing to compare, so what is left to ask is whether the tree is green.
+        let purpose = match self.needs_no_change() || base.is_working_tree() {
+            true => VerdictPurpose::Suite,
+            false => VerdictPurpose::Request,
+        };
+
+        let mut request = Request::new(purpose, base);
+        if !self.args.watch && self.tests.paths.is_empty() {
+            request.test_changes = self.workplace.settings.test_changes();
+        }
+        request
+    }
+
+    /// Returns the directories of the projects that have to be verified whether or not they have a changed file.
+    fn named_projects(
+        &self,
+        request: &Request,
+        all_projects: Vec<String>,
+    ) -> Result<Vec<String>, Error> {
+        let root = &self.workplace.project.root;
+        let counts_every_failure = request.purpose.counts_every_failure();
+
+        if !self.tests.paths.is_empty() {
+            let paths = self.tests.paths.iter();
+            return Ok(paths
+                .map(|(path, _lines)| directory_of(path, root))
+                .collect());
+        }
+        if let Some(project) = &self.tests.project {
+            return Ok(vec![directory_of(project, root)]);
+        }
+        if counts_every_failure && all_projects.is_empty() {
+            return Err(Error::refused(
+                ErrorCode::NotFound,
+                "there is no mix.exs here",
+                "change to a Mix project",
+            ));
+        }
+
+        // What an incomplete base lacks may be a change that is not among its files, and it may affect any project.
+        Ok(match counts_every_failure || !request.base.is_whole {
+            true => all_projects,
+            false => Vec::new(),
+        })
+    }
+
+    fn print(&self, report: &Report) -> Result<(), Error> {
+        let output = &self.invocation.output;
+
+        if let Some(obstacle) = report.verdict.obstacle()
+            && !self.args.arguments.is_empty()
             && aiex_tools::is_refused_option(obstacle)
         {
             return Err(Error::usage(&obstacle.cause, &obstacle.remedy));
         }
         if !report.partly_staged.is_empty() {
-            output.warn(&printable(&format!("the staged version of {} differs from the working tree, and was not verified; use `git add`, or `git stash --keep-index`", report.partly_staged.join(", "))));
+            let files = report.partly_staged.join(", ");
+            output.warn(&printable(&format!(
+                "the staged version of {files} differs from the working tree, and was not verified; use `git add`, or `git stash --keep-index`"
+            )));
         }
-        if args.watch && output.json {
-            // a served request has one result, at its end
-            let mut line = serde_json::json!(report);
-            line["type"] = "verdict".into();
-            if output.text {
-                line["text"] = report.text(output.theme).into();
-            }
-            output.line(&line)?;
-        } else {
-            match output.either(&report, |theme| report.text(theme)) {
-                Err(Error::BrokenPipe) => return Ok(report.exit()),
-                printed => printed?,
-            }
+
+        if !(self.args.watch && output.json) {
+            return output.either(report, |theme| report.text(theme));
         }
-        if !args.watch {
-            return Ok(report.exit());
+
+        // A served request has only one result, at its end, so the verdicts of a watch are events.
+        let mut line = serde_json::json!(report);
+        line["type"] = "verdict".into();
+        if output.text {
+            line["text"] = report.text(output.theme).into();
         }
-        output.progress("waiting for changes; Ctrl-C stops");
-        saves.next(&host.executor, root, output).await?;
+        output.line(&line)
     }
 }
 
-/// It stands for its Mix project; a named file would also have to be formatted.
-fn directory_of(path: &aiex_tools::WorkspacePath, root: &Path) -> String {
-    let path = Path::new(path.as_str());
-    let directory = path
-        .ancestors()
-        .find(|place| *place != Path::new("") && root.join(place).is_dir());
+/// Returns the directory of a named path. We pass the directory, because naming a file would also check its format.
+fn directory_of(path: &WorkspacePath, root: &Path) -> String {
+    let mut places = Path::new(path.as_str()).ancestors();
+    let directory = places.find(|place| *place != Path::new("") && root.join(place).is_dir());
+
     directory.map_or_else(|| ".".to_owned(), |place| place.display().to_string())
-}
-
-async fn once(
-    invocation: &Invocation,
-    host: &mut ToolHost,
-    args: &VerifyChanges,
-    mut requested: Requested,
-) -> Result<VerifiedChanges, Error> {
-    let is_absolute = requested.purpose.is_absolute();
-    invocation.output.progress("reading the changes");
-    // the verdict does not wait for it
-    let executor = Arc::clone(&host.executor);
-    let staged = tokio::task::spawn_blocking(move || partly_staged(&executor));
-    let base = match host
-        .executor
-        .git()
-        .base_since(args.since.as_deref().unwrap_or("HEAD"))
-    {
-        Err(aiex_tools::Error::Project(ProjectError::NoRepository)) if is_absolute => {
-            Default::default()
-        }
-        found => found.map_err(|error| {
-            let hint = match error {
-                aiex_tools::Error::Project(ProjectError::NoRepository) => {
-                    "without Git, run all tests: --all"
-                }
-                aiex_tools::Error::Project(ProjectError::Git { .. }) => {
-                    "check the revision; `git branch --all` lists the branches"
-                }
-                _ => error.hint(),
-            };
-            Error::refused(ErrorCode::NotFound, error.to_string(), hint)
-        })?,
-    };
-    let mut report = VerifiedChanges {
-        scope: args.since.as_ref().map_or_else(
-            || "that are not committed".to_owned(),
-            |it| format!("since {it}"),
-        ),
-        files: base.paths().cloned().collect(),
-        test_arguments: [&args.paths[..], &args.arguments].concat(),
-        verdict: None,
-        partly_staged: Vec::new(),
-        has_only_staged_change: false,
-    };
-    if is_absolute && requested.paths.is_empty() {
-        return Err(Error::refused(
-            ErrorCode::NotFound,
-            "there is no mix.exs here",
-            "change to a Mix project",
-        ));
-    }
-    if !is_absolute && !base.is_whole {
-        // What the base lacks may be a change that is not among the files, and it may affect any project.
-        requested.paths =
-            aiex_tools::suite_projects(host.executor.file_hashes().keys().map(String::as_str));
-    }
-    if is_absolute || !base.is_working_tree() {
-        report.verdict = Some(verdict(invocation, host, Requested { base, ..requested }).await?);
-    }
-    (report.partly_staged, report.has_only_staged_change) = staged
-        .await
-        .map_err(|_| Error::internal("reading the staged changes was interrupted"))??;
-    Ok(report)
 }
 
 /// Shows a person ExUnit's output meanwhile.
 async fn verdict(
     invocation: &Invocation,
     host: &mut ToolHost,
-    mut requested: Requested,
+    mut request: Request,
 ) -> Result<Verdict, Error> {
     let output = &invocation.output;
     let (tell, mut printed) = tokio::sync::mpsc::channel(ECHOED_MAX);
     let echo = Echo(Arc::new(move |text| {
         tell.blocking_send(text.to_owned()).ok();
     }));
-    requested.tests.echo = (!output.json && !invocation.global.quiet).then_some(echo);
-    let answered = host.verify(requested)?;
+    request.tests.echo = (!output.json && !invocation.global.quiet).then_some(echo);
+    let answered = host.verify(request)?;
     // ends when the request is dropped
     let shown = async {
         while let Some(text) = printed.recv().await {
@@ -245,48 +322,4 @@ fn partly_staged(executor: &Executor) -> Result<(Vec<String>, bool), Error> {
     let changed: BTreeSet<&String> = uncommitted.paths().collect();
     let has_only_staged_change = files.iter().any(|file| !changed.contains(file));
     Ok((files, has_only_staged_change))
-}
-
-impl VerifiedChanges {
-    fn exit(&self) -> Exit {
-        let verdict = &self.verdict.clone().unwrap_or_default();
-        match verdict.outcome() {
-            VerdictOutcome::Passed | VerdictOutcome::NothingToCheck
-                if self.has_only_staged_change =>
-            {
-                Exit::NotChecked
-            }
-            // Elixir sources that belong to no Mix project
-            VerdictOutcome::NothingToCheck if verdict.applies() => Exit::NotChecked,
-            outcome => Exit::from(&outcome),
-        }
-    }
-
-    fn text(&self, theme: Theme) -> String {
-        let (scope, count) = (one_line(&self.scope), self.files.len());
-        let Some(given) = &self.verdict else {
-            return format!(
-                "the working tree has no changes {scope}, so nothing was verified; see --since and --all"
-            );
-        };
-        let heading = theme.strong(&match count {
-            0 if !self.test_arguments.is_empty() => "the chosen tests".to_owned(),
-            0 => "the whole project".to_owned(),
-            1 => format!("changes {scope}: 1 file"),
-            _ => format!("changes {scope}: {count} files"),
-        });
-        if !given.applies() {
-            return format!(
-                "{heading}\n  none of them belongs to a Mix project, so nothing was verified"
-            );
-        }
-        let remedy = given
-            .obstacle()
-            .map(|it| format!("\n    {}", printable(&it.remedy)));
-        format!(
-            "{heading}\n{}{}",
-            ladder(given, theme),
-            remedy.unwrap_or_default()
-        )
-    }
 }

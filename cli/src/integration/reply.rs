@@ -50,7 +50,7 @@ impl LastStop {
         StopReply::Tell(match verdict.outcome() {
             VerdictOutcome::Passed => {
                 self.failures.clear();
-                format!("Aiex: passed\n{steps}")
+                format!("Aiex: {}\n{steps}", verdict.headline())
             }
             VerdictOutcome::Failed => format!("Aiex: still failing\n{steps}"),
             VerdictOutcome::Unchecked(obstacle) => not_checked(&obstacle.cause, &obstacle.remedy),

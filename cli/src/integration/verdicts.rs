@@ -1,14 +1,19 @@
 //! The verdict on another agent's session in one working tree, for its hook and its MCP server alike.
 
-use super::registry::GuestSession;
-use crate::error::Error;
-use crate::invocation::{Invocation, Workplace};
-use crate::runtime::to_end;
-use aiex_contract::{ErrorCode, Restrictions, ToolCall, ToolOutcome, Verdict};
+use std::{path::Path, time::Duration};
+
+use aiex_contract::{ErrorCode, Restrictions, ToolOutcome, Verdict};
 use aiex_executor::tool_host::ToolHost;
 use aiex_tool_calls::Verify;
-use std::path::Path;
-use std::time::Duration;
+use aiex_tools::{Caller, Deadline, GuestChanges, Request, TestChangeRule, VerdictPurpose};
+
+use super::registry::GuestSession;
+use crate::{
+    error::Error,
+    invocation::{Invocation, Workplace},
+    runtime::to_end,
+    single_calls::with_offers,
+};
 
 /// In the project's state, with the key of the work that it is about.
 const LAST_VERDICT: &str = "guest-verdict.json";
@@ -19,6 +24,8 @@ pub(crate) struct GuestTree<'g> {
     host: ToolHost,
     /// How long the agent waits.
     timeout: Duration,
+    /// The tests end somewhat earlier, so that those which have finished keep their records.
+    deadline: Deadline,
 }
 
 impl<'g> GuestTree<'g> {
@@ -35,6 +42,7 @@ impl<'g> GuestTree<'g> {
             invocation,
             workplace,
             timeout,
+            deadline: Deadline::after(timeout * 8 / 10),
         })
     }
 
@@ -46,16 +54,14 @@ impl<'g> GuestTree<'g> {
             .map_err(unrecorded)
     }
 
-    /// A key that is the same for the same work; `None` without any. Starts no VM.
-    pub(crate) fn work(&self, session: &GuestSession) -> Result<Option<String>, Error> {
+    /// Returns what the session has changed, or `None` if it has changed nothing. This starts no VM.
+    pub(crate) fn changes(&self, session: &GuestSession) -> Result<Option<GuestChanges>, Error> {
         let work = self
             .host
             .executor
             .guest_work(&session.id)
             .map_err(unrecorded)?;
-        // tests that end by their own limit keep their records
-        work.prepare_verdict(session.began_unix_s, self.timeout * 8 / 10)
-            .map_err(unrecorded)
+        work.changes(session.began_unix_s).map_err(unrecorded)
     }
 
     pub(crate) fn known_verdict(&self, key: &str) -> Option<Verdict> {
@@ -63,12 +69,11 @@ impl<'g> GuestTree<'g> {
         (known == key).then_some(verdict)
     }
 
-    /// Of the work with this key.
+    /// Gives the verdict on the session's changes, and remembers it.
     pub(crate) fn verify(
         &mut self,
         session: &GuestSession,
-        key: &str,
-        call_id: String,
+        changes: GuestChanges,
         restrictions: Restrictions,
     ) -> Result<ToolOutcome, Error> {
         if let Some(reason) = self.workplace.limits().refusal(Verify::NAME) {
@@ -79,24 +84,41 @@ impl<'g> GuestTree<'g> {
             ));
         }
         self.workplace.check_deny_lists()?;
-        let call = ToolCall {
-            call_id,
-            name: Verify::NAME.to_owned(),
-            arguments: "{}".to_owned(),
+
+        // What an incomplete base lacks may be a change to any file.
+        let paths = Vec::from_iter((!changes.base.is_whole).then(|| ".".to_owned()));
+        let request = Request {
+            caller: Caller::OtherAgent,
+            paths,
+            test_changes: TestChangeRule::Enforce,
+            deadline: Some(self.deadline),
+            ..Request::new(VerdictPurpose::Request, changes.base)
         };
+
         let limit = self.timeout * 9 / 10;
         let outcome = to_end(async {
-            let verifying = crate::single_calls::call_under(
+            let mut answered = self.host.verify_restricted(request, restrictions)?;
+            let verifying = self.invocation.interrupt.or(with_offers(
                 &mut self.host,
                 self.invocation,
-                call,
-                restrictions,
-            );
-            if let Ok(outcome) = tokio::time::timeout(limit, verifying).await {
-                return outcome;
+                &mut answered,
+            ));
+
+            let ended = tokio::time::timeout(limit, verifying).await;
+            if let Ok(Ok(outcome)) = ended {
+                self.invocation.output.rest();
+                return Ok(outcome);
             }
+
+            // The tests must have stopped before this program ends.
             self.host.cancel();
-            self.host.idle().await;
+            if !answered.is_terminated() {
+                answered.await.ok();
+            }
+            if let Ok(Err(error)) = ended {
+                return Err(error);
+            }
+
             Err(Error::refused(
                 ErrorCode::LimitReached,
                 format!(
@@ -106,10 +128,14 @@ impl<'g> GuestTree<'g> {
                 "run: aiex verify changes",
             ))
         })?;
-        // a file may have been saved meanwhile
+
+        // If a file was saved meanwhile, the verdict is not about the present work.
+        let key = changes.key;
         if let Some(verdict) = &outcome.verdict
             && verdict.obstacle().is_none()
-            && self.work(session)?.as_deref() == Some(key)
+            && self
+                .changes(session)?
+                .is_some_and(|present| present.key == key)
         {
             self.workplace.state.write(LAST_VERDICT, &(key, verdict))?;
         }

@@ -27,6 +27,11 @@ fn ladder_within(
     theme: Theme,
 ) -> String {
     let step = |step: &aiex_contract::VerdictStep| match step.status {
+        StepStatus::Passed if step.has_only_old_failures() => theme.warning(&format!(
+            "{}: {}",
+            step.name,
+            aiex_contract::NO_NEW_FAILURES
+        )),
         StepStatus::Passed if step.passed_with_warnings() => {
             theme.warning(&format!("{} !", step.name))
         }

@@ -37,7 +37,7 @@ mod sight;
 mod unasked_run;
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, MutexGuard, OnceLock, PoisonError,
@@ -66,8 +66,8 @@ use read_list_search::read;
 
 pub(crate) use background_writes::BackgroundWrites;
 pub use commands::{
-    CheckupLine, GitUndo, GuestWork, Hook, HookAnswer, HookEvent, HookReport, ProjectGit,
-    Requested, ServerLaunch, shell_line,
+    CheckupLine, GitUndo, GuestChanges, GuestWork, Hook, HookAnswer, HookEvent, HookReport,
+    ProjectGit, ServerLaunch, shell_line,
 };
 pub(crate) use commands::{EvaluationVm, ProjectVm};
 pub(crate) use ignored_files::IgnoredFiles;
@@ -76,9 +76,6 @@ pub use private_files::may_hold_secrets;
 
 /// Locks for call ids; two ids of one lock wait for each other, which is rare and harmless.
 const CALL_LOCKS: u64 = 1024;
-
-/// Texts remembered as formatted or not before all are forgotten.
-const FORMATTED_TEXTS_MAX: usize = 10_000;
 
 /// What an executor needs to know.
 #[derive(Clone)]
@@ -130,8 +127,7 @@ pub struct Executor {
     toolchain: Arc<OnceLock<std::result::Result<Toolchain, String>>>,
     sandbox: Arc<OnceLock<Sandbox>>,
     shell_programs: Arc<OnceLock<Vec<PathBuf>>>,
-    /// Whether a text is formatted, by path and content: the formatter is slow to start.
-    formatted: Arc<Mutex<HashMap<String, bool>>>,
+    verdict_memory: Arc<Mutex<aiex_verify::VerdictMemory>>,
     cancellation: Cancellation,
     progress: Arc<dyn Fn(&str) + Send + Sync>,
     command_output: Arc<dyn Fn(&str) + Send + Sync>,
@@ -216,7 +212,7 @@ impl Executor {
             toolchain: Arc::default(),
             sandbox: Arc::default(),
             shell_programs: Arc::default(),
-            formatted: Arc::default(),
+            verdict_memory: Arc::default(),
             cancellation: Cancellation::new()?,
             progress: Arc::new(|_| {}),
             command_output: Arc::new(|_| {}),
@@ -440,17 +436,6 @@ impl Executor {
     /// On a limit that stopped nothing, so that no output names it. Proves no sandbox.
     fn take_sandbox_remark(&self) -> Option<String> {
         self.sandbox.get()?.take_remark()
-    }
-
-    fn formatted_texts(&self) -> MutexGuard<'_, HashMap<String, bool>> {
-        let mut texts = self
-            .formatted
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
-        if texts.len() > FORMATTED_TEXTS_MAX {
-            texts.clear();
-        }
-        texts
     }
 
     fn read_files(&self) -> MutexGuard<'_, ReadFiles> {

@@ -25,7 +25,6 @@ pub mod images;
 mod ledger;
 mod policy;
 mod search;
-mod test_options;
 mod test_report;
 mod toolchain;
 mod unmerged_commits;
@@ -45,22 +44,19 @@ pub use aiex_sandbox::{
     self as sandbox, CommandLimits, Grant, output_sanitizing::OUTPUT_BYTES_MAX,
 };
 pub use aiex_verify::{
-    FileChange, SyntaxCheck, SyntaxProblem, VerdictPurpose, blame::is_refused_option, describe,
-    migrations::Rehearsal, suite_projects, test_changes::TestChangeRule,
+    Caller, Deadline, Echo, FileChange, Request, SyntaxCheck, SyntaxProblem, TEST_MAPS,
+    TestOptions, VerdictPurpose, blame::is_refused_option, describe, migrations::Rehearsal,
+    suite_projects, test_changes::TestChangeRule,
 };
 pub use background_commands::BackgroundCommands;
 pub use code_analysis_trait::{BuildFacts, CodeAnalysis, PlannedRefactoring, SourceTexts};
 pub use egress::Tunnel;
 pub use error::{Error, Result};
 pub use executor::{
-    Capabilities, CheckupLine, Config, Executor, GitUndo, GuestWork, Hook, HookAnswer, HookEvent,
-    HookReport, PreparedCall, ProjectGit, Requested, ServerLaunch, may_hold_secrets,
+    Capabilities, CheckupLine, Config, Executor, GitUndo, GuestChanges, GuestWork, Hook,
+    HookAnswer, HookEvent, HookReport, PreparedCall, ProjectGit, ServerLaunch, may_hold_secrets,
     planned_changes, shell_line,
 };
 pub use git_directory::{main_checkout, other_worktrees};
 pub use policy::{Attendance, Policy, SharedRepository};
-pub use test_options::{Echo, TestOptions};
 pub use unmerged_commits::UnmergedCommits;
-
-/// The directory of the test maps, in the state directory.
-pub const TEST_MAPS: &str = "test-maps";

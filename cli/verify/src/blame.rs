@@ -257,7 +257,7 @@ impl Inquiry<'_> {
 
     fn must_pass(&self, file: &str) -> bool {
         !self.is_base_whole
-            || self.purpose.is_absolute()
+            || self.purpose.counts_every_failure()
             || self.purpose != VerdictPurpose::Refactoring && self.required.contains(file)
     }
 

@@ -16,7 +16,7 @@ pub type FileHashes = BTreeMap<String, u64>;
 /// The order of the variants is part of the test map's format.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Input {
-    /// All of the set-up in one, in the records of 0.4.0.
+    /// Only the expired records of 0.4.0 have this input, which stood for all of the set-up.
     Environment,
     /// Module, name and arity.
     Function(String, String, u8),
@@ -153,11 +153,12 @@ impl Input {
 pub struct Inputs {
     pub(crate) modules: HashMap<String, Arc<CompiledModule>>,
     pub(crate) files: FileHashes,
-    pub(crate) environment: u64,
     pub(crate) set_up: BTreeMap<SetUpPart, u64>,
     pub(crate) other_files: u64,
     /// Names the trees that failures are compared with.
     pub base: u64,
+    /// The number of days since 1970.
+    pub today: u32,
     pub ignored: Option<Rc<dyn IgnoredFiles>>,
 }
 
@@ -197,15 +198,13 @@ impl Inputs {
         Self {
             set_up: SetUpPart::ALL.map(|part| (part, hash_of(part))).into(),
             other_files: hash(format!("{others:?}").as_bytes()),
-            environment: hash(
-                format!("{toolchain}{settings} {dependencies} {grants} {options} {implementations} {unseen:?}").as_bytes(),
-            ),
             modules: modules
                 .iter()
                 .map(|it| (it.name.clone(), Arc::clone(it)))
                 .collect(),
             files,
             base: 0,
+            today: 0,
             ignored: None,
         }
     }
@@ -216,10 +215,9 @@ impl Inputs {
             self.modules.get(name).map_or(0, |it| part(it))
         };
         match input {
-            Input::Environment => self.environment,
             Input::SetUp(part) => self.set_up.get(part).copied().unwrap_or(0),
             Input::OtherFiles => self.other_files,
-            Input::Base(_) | Input::SkippedTest(_) => 0,
+            Input::Environment | Input::Base(_) | Input::SkippedTest(_) => 0,
             Input::OldFailure(_) => self.base,
             Input::Declarations(module) => of_module(module, |module| {
                 let code = module.functions.iter().map(|function| function.hash);

@@ -1,20 +1,32 @@
-//! What a verdict consists of, which tests it needs, and the scripts of the VM that runs them.
+//! The verdict: checks whether a tree is green, and what a change did to it.
 //!
-//! Decides and starts nothing: `aiex-tools` has the sandbox and the files.
+//! [`verify`] takes a [`Request`] and decides which steps and tests are needed. It starts no program itself, but asks a
+//! [`Runner`], so the steps can be tested without a VM. This crate knows nothing of models, tool calls or sessions.
 
+mod attempt;
 pub mod beam;
 pub mod blame;
+mod builds;
+pub mod failure_report;
+mod file_roles;
+mod formatter;
 pub mod inputs;
 pub mod kept_tests;
 pub mod layout;
+mod memory;
 pub mod migrations;
+mod mix_request;
 pub mod obstacles;
 pub mod project_vm;
 mod purpose;
 pub mod recording;
+mod request;
+mod runner;
 pub mod scripts;
 pub mod selection;
+mod state_files;
 mod steps;
+mod suite;
 pub mod suite_report;
 pub mod suite_request;
 mod syntax_check_trait;
@@ -22,11 +34,22 @@ pub mod tally;
 pub mod test_changes;
 pub mod test_id;
 pub mod test_map;
+mod test_options;
+mod verify;
 pub mod warnings;
 
+pub use attempt::changed_texts;
+pub use formatter::{FileText, FormatProblem, format_texts};
+pub use memory::VerdictMemory;
+pub use mix_request::{COMPILE_LIMIT, MixAnswer, MixRequest, ResultFiles};
 pub use purpose::VerdictPurpose;
-pub use steps::*;
+pub use request::{Caller, Deadline, Request};
+pub use runner::{CopyKind, Runner, Settings, with_offers};
+pub use state_files::TEST_MAPS;
+pub use steps::{checks::required_step, migrations::rehearse_history, *};
 pub use syntax_check_trait::{SyntaxCheck, SyntaxProblem};
+pub use test_options::{Echo, TestOptions};
+pub use verify::{VerifiedTree, has_no_objection, has_steps_for, verify};
 
-/// A file before and after, as texts.
+/// A file's text before and after a change.
 pub type FileChange = aiex_contract::FileChange<String>;

@@ -39,6 +39,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("project_vm/outdated_databases.exs"),
     include_str!("project_vm/process_owners.exs"),
     include_str!("project_vm/recorder.exs"),
+    include_str!("project_vm/roles.exs"),
     include_str!("project_vm/suite.exs"),
     include_str!("project_vm/suite_files.exs"),
     include_str!("project_vm/server.exs"),
@@ -67,6 +68,8 @@ pub enum Verb {
     Format,
     Compile,
     Layout,
+    /// Says what Mix would do with the files that the fields name. It compiles nothing.
+    Roles,
     Test,
     /// See [`crate::suite_request::SuiteRequest`].
     Suite,
@@ -85,6 +88,7 @@ impl Verb {
             Self::Format => "format",
             Self::Compile => "compile",
             Self::Layout => "layout",
+            Self::Roles => "roles",
             Self::Suite => "suite",
             Self::Test => "test",
             Self::Migrations => "migrations",

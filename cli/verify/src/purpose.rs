@@ -1,33 +1,37 @@
-//! Who asks for a verdict, and what follows from that.
+//! What a verdict is for, and what follows from that.
 
+/// The question that a verdict answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum VerdictPurpose {
-    /// Of an edit in a turn; the last check follows, so tests may be left for it.
+    /// Checks an edit in a turn. The turn's last check follows, so some tests may be left for it.
     Edit,
+    /// Checks all the work of a turn, at its end or before a commit.
     LastCheck,
-    /// It is put back unless it passes, and may rename tests.
+    /// Checks a refactoring, which is reverted unless it passes, and which may rename tests.
     Refactoring,
-    /// The command line, a review, the tool `verify`, an edit that no last check follows.
+    /// Checks a change for the command line, a review, the hook or the tool `verify`.
     Request,
-    /// `verify changes --all`.
-    WholeSuite,
-    /// A task's result.
+    /// Checks the whole tree with every step. No failure is excused by the base.
+    Suite,
+    /// Asks only what `mix test` asks: whether the project compiles and its tests pass.
+    Tests,
+    /// Checks the result of a task.
     Delivery,
 }
 
 impl VerdictPurpose {
-    /// Nothing comes after these that would confirm them.
+    /// Returns true if no later verdict would confirm this one, so that it must not rely on a warm VM.
     pub const fn needs_new_vm(self) -> bool {
         match self {
             Self::LastCheck | Self::Refactoring | Self::Delivery => true,
-            Self::Edit | Self::Request | Self::WholeSuite => false,
+            Self::Edit | Self::Request | Self::Suite | Self::Tests => false,
         }
     }
 
-    /// Every test file runs, and every failure counts.
-    pub const fn is_absolute(self) -> bool {
+    /// Returns true if the verdict is about the tree and not about a change, so that every failure counts.
+    pub const fn counts_every_failure(self) -> bool {
         match self {
-            Self::WholeSuite | Self::Delivery => true,
+            Self::Suite | Self::Tests | Self::Delivery => true,
             Self::Edit | Self::LastCheck | Self::Refactoring | Self::Request => false,
         }
     }

@@ -127,15 +127,18 @@ pub fn why_all<'p>(
     }
     let is_set_up = |path: &&String| layout.is_environment(path) || path.contains("config/");
     match outdated.values().find_map(|why| why.shared) {
-        Some(
-            Input::SetUp(SetUpPart::Configuration | SetUpPart::BuildFiles) | Input::Environment,
-        ) if let Some(path) = changed.find(is_set_up) => {
+        Some(Input::SetUp(SetUpPart::Configuration | SetUpPart::BuildFiles))
+            if let Some(path) = changed.find(is_set_up) =>
+        {
             format!("the set-up has changed, for example {path}")
         }
         Some(Input::SetUp(part)) => format!("the test map was recorded with {}", part.other()),
         Some(input) => format!("{input} has changed, and all tests depend on it"),
         None if outdated.values().all(|why| why.duration_ms.is_none()) => {
             "none has a record in the test map yet".to_owned()
+        }
+        None if outdated.values().all(|why| why.is_unchanged) => {
+            "their records have expired, or were contradicted by a failure".to_owned()
         }
         None if let Some(module) = opaque_in_all(outdated, now) => format!(
             "{module} has changed, and the test map cannot record its functions: it has @on_load, is inlined as a whole or has no debug info"
@@ -228,7 +231,8 @@ fn changed_templates(
     found
 }
 
-pub fn is_test(path: &str) -> bool {
+/// Returns true for the name that Mix expects unless a project chooses another. Only Mix can say what is a test.
+pub fn has_default_test_name(path: &str) -> bool {
     path.ends_with("_test.exs")
 }
 
@@ -243,6 +247,7 @@ mod tests {
             changed: vec![&rate],
             shared: None,
             duration_ms: Some(ms),
+            is_unchanged: false,
         };
         let unknown = Vec::from_iter((0..11).map(|it| it.to_string()));
         let mut outdated = BTreeMap::from([

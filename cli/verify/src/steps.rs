@@ -1,14 +1,20 @@
-//! The steps of verification, and which tests a change can have broken. Decides; runs nothing.
+//! The steps of a verdict, and what they share: how a step is made and described, and how sources are recognised.
+
+pub(crate) mod checks;
+pub(crate) mod closed_sources;
+pub(crate) mod compile;
+pub(crate) mod format;
+pub(crate) mod migrations;
+pub(crate) mod old_names;
+pub(crate) mod parse;
+pub(crate) mod test_changes;
+pub(crate) mod tests;
 
 use aiex_contract::{Obstacle, StepStatus, UNCHECKED, Verdict, VerdictStep};
 use aiex_sandbox::output_sanitizing::clip;
 
-use crate::{FileChange, syntax_check_trait::SyntaxCheck};
-
 /// Longest detail of one step, in bytes.
 pub const DETAIL_BYTES_MAX: usize = 4_000;
-/// Syntax problems shown.
-const PROBLEMS_MAX: usize = 5;
 /// Directories of a Mix project whose files its code or its tests may read.
 const READ_BY_CODE: [&str; 6] = ["lib/", "config/", "test/", "priv/", "src/", "c_src/"];
 /// What the compilers say of a source file that is wrong in itself, on any machine.
@@ -105,32 +111,6 @@ pub fn is_same_failure(one: &str, other: &str) -> bool {
     let words =
         |output| telling_line(output).map(|it| it.replace(|c: char| c.is_ascii_digit(), ""));
     words(one) == words(other)
-}
-
-/// The parse step: every Elixir file must parse.
-pub fn parse(changes: &[FileChange], check: Option<&dyn SyntaxCheck>) -> VerdictStep {
-    let Some(check) = check else {
-        return step("parse", StepStatus::Skipped, "no parser is available", 0);
-    };
-    let mut problems = Vec::new();
-    for change in changes.iter().filter(|change| is_elixir(&change.path)) {
-        let Some(text) = &change.after else { continue };
-        for problem in check.check(&change.path, text) {
-            problems.push(format!(
-                "{}:{}:{}: {}",
-                change.path, problem.line, problem.column, problem.message
-            ));
-        }
-    }
-    if problems.is_empty() {
-        return step("parse", StepStatus::Passed, "", 0);
-    }
-    let more = problems.len().saturating_sub(PROBLEMS_MAX);
-    problems.truncate(PROBLEMS_MAX);
-    if more > 0 {
-        problems.push(format!("and {more} more"));
-    }
-    step("parse", StepStatus::Failed, problems.join("\n"), 0)
 }
 
 /// The names that `defmodule`, `defprotocol` and `defimpl` give in a text, as written.
@@ -231,6 +211,13 @@ pub fn describe(verdict: &Verdict) -> String {
             line if !line.contains('\n') => format!(": {line}"),
             lines => format!(":\n  {}", lines.replace('\n', "\n  ")),
         };
+        if step.has_only_old_failures() {
+            return format!(
+                "{} have {}{detail}\n",
+                step.name,
+                aiex_contract::NO_NEW_FAILURES
+            );
+        }
         format!("{} {}{detail}\n", step.name, step.status)
     };
     let mut text: String = verdict.steps_causes_first().into_iter().map(line).collect();
@@ -243,7 +230,7 @@ pub fn describe(verdict: &Verdict) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+mod text_tests {
     use super::*;
 
     #[test]

@@ -13,7 +13,7 @@ use crate::{
     step,
     tally::{TalliedTest, Tally, counted, unmatched},
 };
-pub use files::{changed_examples, is_test_side, may_filter_tests};
+pub use files::{changed_examples, has_test_with_same_text, may_filter_tests};
 
 /// Of each kind; more are counted.
 const NAMED_MAX: usize = 150;
@@ -62,6 +62,8 @@ enum TestFate {
     Removed,
     RemovedWithFunction,
     OtherSupport,
+    /// The test itself is the same, but the `setup` or the helpers of its file are not.
+    OtherSetUp,
 }
 
 /// The runs of one Mix project; paths are relative to it.
@@ -75,6 +77,8 @@ pub struct TestRuns {
     pub unloaded: Vec<String>,
     /// On the new code.
     pub old_tests: Tally,
+    /// The failed ones among the old tests whose own text has not changed.
+    pub untouched: Vec<crate::test_id::TestId>,
     /// Of the [`Self::doubtful`] files.
     pub base: Tally,
 }
@@ -202,6 +206,8 @@ impl TestRuns {
         let message = test.message.as_deref().unwrap_or_default();
         let fate = if !test.is_in(&self.edited) {
             TestFate::OtherSupport
+        } else if self.untouched.contains(&test.id) {
+            TestFate::OtherSetUp
         } else if self.now.0.iter().any(|new| self.is_same(test, new)) {
             TestFate::Rewritten
         } else if message.contains("** (UndefinedFunctionError)") {
@@ -333,6 +339,7 @@ impl BrokenTest {
             TestFate::Rewritten => "rewritten, and its old version fails",
             TestFate::Removed => "removed or renamed, and its old version fails",
             TestFate::OtherSupport => "fails with the old support files",
+            TestFate::OtherSetUp => "unchanged itself, but fails with the old version of its file",
             TestFate::RemovedWithFunction => {
                 return format!("removed with the function that it called: {}", self.label);
             }

@@ -2,6 +2,10 @@
 //!
 //! Records hold hashes of content, so they stay true on other branches and in other checkouts.
 
+mod format_1;
+#[cfg(test)]
+mod tests;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde::{Deserialize, Serialize};
@@ -11,8 +15,10 @@ use crate::{
     recording::Recording,
 };
 
-/// Changes with the format, and with any rule for what an input is. A map of another format is recorded anew.
-const FORMAT: &[u8] = b"aiex test map 1\n";
+/// The first bytes of a stored map. They change with the format, and with any rule for what an input is.
+const FORMAT: &[u8] = b"aiex test map 2\n";
+/// A record is valid for this many days, because the clock is an input of tests that nobody records.
+const VALID_DAYS: u32 = 7;
 /// Records of one file, for other branches and for undone edits.
 const RECORDS_MAX: usize = 8;
 /// Of one base, so that many edits do not push out the record of the commit that they began at.
@@ -24,6 +30,8 @@ pub struct TestMap {
     inputs: Vec<(Input, u64)>,
     /// The newest first.
     records: BTreeMap<String, Vec<TestRecord>>,
+    /// The files that have failed although they had a valid record. They depend on something that is not recorded.
+    distrusted: BTreeSet<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -32,6 +40,8 @@ struct TestRecord {
     shared: Vec<u32>,
     duration_ms: u64,
     is_warm: bool,
+    /// The number of days since 1970 when the file ran, or `None` in a record of an earlier format.
+    day: Option<u32>,
 }
 
 /// A test file that has just passed, or failed only as in the base.
@@ -51,6 +61,8 @@ pub struct Outdated<'m> {
     pub shared: Option<&'m Input>,
     /// `None` without a record.
     pub duration_ms: Option<u64>,
+    /// No input has changed, but the record has expired or is not trusted.
+    pub is_unchanged: bool,
 }
 
 impl PassedFile {
@@ -96,27 +108,37 @@ impl TestRecord {
         self.own.iter().chain(&self.shared).map(|it| *it as usize)
     }
 
-    fn holds(&self, is_same: &[bool]) -> bool {
-        self.inputs().all(|it| is_same[it])
+    fn has_same_inputs(&self, is_same: &[bool]) -> bool {
+        self.inputs().all(|position| is_same[position])
+    }
+
+    /// Returns true if the record still says what the file would do now. A record from the future does not.
+    fn is_valid(&self, is_same: &[bool], now: &Inputs) -> bool {
+        let age = self.day.and_then(|day| now.today.checked_sub(day));
+        age.is_some_and(|days| days < VALID_DAYS) && self.has_same_inputs(is_same)
     }
 }
 
+/// Decodes what follows the `format` line and the checksum of a stored map.
+fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8], format: &[u8]) -> Option<T> {
+    let (checksum, body) = bytes.strip_prefix(format)?.split_first_chunk::<32>()?;
+
+    if blake3::hash(body) != *checksum {
+        return None;
+    }
+    postcard::from_bytes(body).ok()
+}
+
 impl TestMap {
-    /// Damaged bytes give an empty map.
+    /// Reads a stored map. Damaged bytes give an empty map.
     pub fn from_bytes(bytes: &[u8]) -> Self {
-        let read = || {
-            let (checksum, body) = bytes.strip_prefix(FORMAT)?.split_first_chunk::<32>()?;
-            let map: Self =
-                (blake3::hash(body) == *checksum).then(|| postcard::from_bytes(body).ok())??;
-            let is_whole = map
-                .records
-                .values()
-                .flatten()
-                .flat_map(TestRecord::inputs)
-                .all(|it| it < map.inputs.len());
-            is_whole.then_some(map)
+        let is_whole = |map: &Self| {
+            let mut positions = map.records.values().flatten().flat_map(TestRecord::inputs);
+            positions.all(|position| position < map.inputs.len())
         };
-        read().unwrap_or_default()
+
+        let map = decode(bytes, FORMAT).or_else(|| format_1::read(bytes));
+        map.filter(is_whole).unwrap_or_default()
     }
 
     pub fn to_bytes(&self) -> Vec<u8> {
@@ -147,14 +169,16 @@ impl TestMap {
                 .find(|at| !is_same[**at as usize])
                 .map(|at| &self.inputs[*at as usize].0),
             duration_ms: Some(record.duration_ms),
+            is_unchanged: record.has_same_inputs(&is_same) && (trusts_warm || !record.is_warm),
         };
         tests
             .iter()
             .filter_map(|path| {
                 let records = self.records.get(path).map_or(&[][..], Vec::as_slice);
-                let has_passed = records
-                    .iter()
-                    .any(|it| (trusts_warm || !it.is_warm) && it.holds(&is_same));
+                let has_passed = !self.distrusted.contains(path)
+                    && records.iter().any(|record| {
+                        (trusts_warm || !record.is_warm) && record.is_valid(&is_same, now)
+                    });
                 (!has_passed).then(|| {
                     (
                         path.as_str(),
@@ -178,7 +202,7 @@ impl TestMap {
             self.records
                 .entry(path.clone())
                 .or_default()
-                .retain(|it| !it.holds(&is_same));
+                .retain(|record| !record.has_same_inputs(&is_same));
         }
         let current = self
             .inputs
@@ -208,6 +232,7 @@ impl TestMap {
                     shared,
                     duration_ms: file.duration_ms,
                     is_warm,
+                    day: Some(now.today),
                 },
             );
             let base = positions.get(&Input::Base(now.base));
@@ -221,7 +246,33 @@ impl TestMap {
             records.truncate(RECORDS_MAX);
         }
         self.records.retain(|path, _| now.files.contains_key(path));
+        self.distrusted.retain(|path| now.files.contains_key(path));
         self.drop_unused();
+    }
+
+    /// Stops trusting the records of those `failed` files that should have passed according to them.
+    ///
+    /// Returns the files that were trusted until now.
+    pub fn distrust_if_passing(&mut self, failed: &[String], now: &Inputs) -> Vec<String> {
+        if failed.is_empty() {
+            return Vec::new();
+        }
+
+        let is_same = self.compared(now);
+        let says_passed = |record: &TestRecord| {
+            let mut inputs = record.inputs().map(|position| &self.inputs[position].0);
+            let has_old_failure = inputs.any(|input| matches!(input, Input::OldFailure(_)));
+
+            !record.is_warm && !has_old_failure && record.is_valid(&is_same, now)
+        };
+
+        let mut contradicted = failed.to_vec();
+        contradicted.retain(|path| {
+            let mut records = self.records.get(path).into_iter().flatten();
+            !self.distrusted.contains(path) && records.any(says_passed)
+        });
+        self.distrusted.extend(contradicted.iter().cloned());
+        contradicted
     }
 
     /// The data files that test files have read themselves, at any time.
@@ -266,7 +317,7 @@ impl TestMap {
         let is_same = self.compared(now);
         let mut found = BTreeMap::<_, Vec<_>>::new();
         for (path, records) in &self.records {
-            let holding = records.iter().find(|record| record.holds(&is_same));
+            let holding = records.iter().find(|record| record.is_valid(&is_same, now));
             for at in holding.into_iter().flat_map(TestRecord::inputs) {
                 if let Some(label) = text_of(&self.inputs[at].0) {
                     found.entry(path.as_str()).or_default().push(label.clone());
@@ -284,7 +335,7 @@ impl TestMap {
             .records
             .values()
             .flatten()
-            .filter(|it| it.holds(&is_same))
+            .filter(|record| record.is_valid(&is_same, now))
             .flat_map(TestRecord::inputs)
         {
             is_used[at] = true;
@@ -362,87 +413,6 @@ impl TestMap {
                 self.inputs.push(old[*at as usize].clone());
                 self.inputs.len() as u32 - 1
             });
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const TEST: &str = "test/a_test.exs";
-
-    fn project(data: u64) -> Inputs {
-        Inputs {
-            files: [(TEST.to_owned(), 1), ("rates.csv".to_owned(), data)].into(),
-            ..Inputs::default()
-        }
-    }
-
-    fn pass(map: &mut TestMap, [data, afterwards]: [u64; 2], is_warm: bool) {
-        let now = project(data);
-        let result = |name: &str| {
-            Some(if name == "parts" {
-                format!("0\trun\t/shop/{TEST}")
-            } else {
-                "file\t/shop/rates.csv".to_owned()
-            })
-        };
-        let run = Recording::read(&now, "/shop".as_ref(), result).unwrap();
-        let passed = PassedFile::new(TEST, &run, 5, [&now, &project(afterwards)]);
-        map.update(&[TEST.to_owned()], Vec::from_iter(passed), &now, is_warm);
-    }
-
-    fn runs(map: &TestMap, data: u64, trusts_warm: bool) -> bool {
-        !map.outdated(&[TEST.to_owned()].into(), &project(data), trusts_warm)
-            .is_empty()
-    }
-
-    #[test]
-    fn records_of_other_branches_last_until_a_failure_contradicts_them() {
-        let mut map = TestMap::default();
-        pass(&mut map, [1, 1], false);
-        pass(&mut map, [2, 2], false);
-        (3..20).for_each(|it| pass(&mut map, [it, it], true));
-        assert_eq!(
-            [1, 2, 3, 19].map(|it| runs(&map, it, true)),
-            [false, false, true, false]
-        );
-        assert!(runs(&map, 19, false));
-        map.update(&[TEST.to_owned()], Vec::new(), &project(2), false);
-        assert_eq!([1, 2].map(|it| runs(&map, it, true)), [false, true]);
-    }
-
-    #[test]
-    fn many_edits_keep_the_record_that_they_began_at() {
-        let mut map = TestMap::default();
-        (1..20).for_each(|data| pass(&mut map, [data, data], false));
-        assert_eq!(
-            [1, 2, 19].map(|data| runs(&map, data, false)),
-            [false, true, false]
-        );
-    }
-
-    #[test]
-    fn a_file_saved_during_the_run_leaves_no_record() {
-        let mut map = TestMap::default();
-        pass(&mut map, [1, 2], false);
-        assert!(runs(&map, 1, true) && runs(&map, 2, true));
-    }
-
-    #[test]
-    fn a_damaged_map_is_empty() {
-        let mut map = TestMap::default();
-        pass(&mut map, [1, 1], false);
-        let bytes = map.to_bytes();
-        assert!(!runs(&TestMap::from_bytes(&bytes), 1, false));
-        for at in 0..bytes.len() {
-            let mut flipped = bytes.clone();
-            flipped[at] ^= 1;
-            assert!(
-                runs(&TestMap::from_bytes(&flipped), 1, false)
-                    && runs(&TestMap::from_bytes(&bytes[..at]), 1, false)
-            );
         }
     }
 }

@@ -15,7 +15,7 @@ pub const LEADS_NOWHERE: [&str; 3] = [
 
 /// How the type checker begins what always raises, and Phoenix a `~p` that no route matches. A clause that never matches
 /// is no such thing, nor a struct update without a pattern.
-const RAISES: [&str; 18] = [
+const RAISES: [&str; 19] = [
     "unknown key ",
     "incompatible types given ",
     "incompatible value given ",
@@ -32,6 +32,7 @@ const RAISES: [&str; 18] = [
     "expected the body of a for-comprehension ",
     "expected \"after\" timeout ",
     "the following pattern will never match",
+    "the following pattern is incompatible ",
     "no route path for ",
     // of `project_vm/compile.exs`
     "does not compile: ",
@@ -50,6 +51,14 @@ const UNKEPT: [&str; 7] = [
 /// The end of the one among them after which the compiler writes the callback itself: `init/1` of a `GenServer`.
 const WRITTEN_BY_COMPILER: &str = ").";
 
+/// Words of the warnings that are known to say nothing about what the code does when it runs.
+const HARMLESS: [&str; 4] = [
+    "unused",
+    "deprecated",
+    "never used",
+    "should be grouped together",
+];
+
 /// One warning.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CompilerWarning {
@@ -63,6 +72,11 @@ impl CompilerWarning {
     /// Says whether the code it is about fails when it runs.
     pub fn breaks(&self) -> bool {
         self.leads_nowhere() || self.unkept().is_some() || self.raises()
+    }
+
+    /// Returns true unless the warning is known to be harmless. Each release of Elixir words some warnings in a new way.
+    pub fn may_break(&self) -> bool {
+        self.breaks() || !HARMLESS.iter().any(|words| self.message.contains(words))
     }
 
     /// The module of a call, if there is none of that name.

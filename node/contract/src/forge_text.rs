@@ -140,6 +140,7 @@ pub fn verdict(verdict: &Verdict) -> String {
     let (mut steps, mut more) = (String::new(), String::new());
     for step in &verdict.steps {
         let status = match step.status {
+            StepStatus::Passed if step.has_only_old_failures() => "**no new failures**",
             StepStatus::Passed if step.passed_with_warnings() => "**passed with warnings**",
             StepStatus::Passed => "passed",
             StepStatus::Failed => "**failed**",

@@ -74,7 +74,7 @@ pub use rule_files::{
 };
 pub use session_access::{ApprovalTerms, OpenApproval, Participant, SessionAccess, SessionRole};
 pub use session_change::{EXTERNAL_TOOL_PREFIX, ExternalTool, SessionChange, TOOL_NAME_CHARS_MAX};
-pub use step_findings::{MIGRATIONS_STEP, TEST_CHANGES_STEP};
+pub use step_findings::{MIGRATIONS_STEP, NO_NEW_FAILURES, TEST_CHANGES_STEP};
 pub use task::{Operation, Task};
 pub use test_standings::{TestFiles, TestStandings};
 pub use tool_outcome::{PutBack, ToolCall, ToolOutcome, ToolStatus, UNCHANGED, UNCHECKED};

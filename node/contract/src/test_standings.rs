@@ -14,6 +14,9 @@ pub struct TestStandings {
     pub must_pass: Vec<String>,
     /// They do not count.
     pub failing_before: Vec<String>,
+    /// The number of further old failures, for which the list has no room.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub unnamed_old_failures: usize,
     /// They were seen failing, and pass now.
     pub repaired: Vec<String>,
     /// Changed functions that no passing test file runs, each as `Module.name/arity`.
@@ -41,4 +44,8 @@ impl TestStandings {
             .chain(&self.new_and_failing)
             .chain(&self.must_pass)
     }
+}
+
+const fn is_zero(number: &usize) -> bool {
+    *number == 0
 }

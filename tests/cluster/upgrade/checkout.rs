@@ -88,7 +88,13 @@ fn check_test_map(folder: &Path) -> Result<()> {
     let file = fs::read_dir(folder)?.next().context("no test map")??;
     let stored = fs::read(file.path())?;
     ensure!(String::from_utf8_lossy(&stored).contains("test/shop_test.exs"));
-    let written = TestMap::from_bytes(&stored).to_bytes();
-    ensure!(written == stored, "the map was not read whole");
+
+    // Each record is kept, although its file has to run once more before it is left out.
+    let migrated = TestMap::from_bytes(&TestMap::from_bytes(&stored).to_bytes());
+    let used = migrated.to_lines("");
+    ensure!(
+        used.starts_with("test/shop_test.exs\tShop"),
+        "the map was not read whole: {used}"
+    );
     Ok(())
 }

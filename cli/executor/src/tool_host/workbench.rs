@@ -22,8 +22,14 @@ pub(crate) enum HostRequest {
     Rehearse(oneshot::Sender<Result<aiex_tools::Rehearsal, aiex_tools::Obstacle>>),
     /// The verdict on changes that are in the tree already.
     Verify(
-        aiex_tools::Requested,
+        aiex_tools::Request,
         oneshot::Sender<aiex_tools::Result<Verdict>>,
+    ),
+    /// The same under the restrictions of the cluster's policy, and with the accesses for its audit log.
+    VerifyRestricted(
+        aiex_tools::Request,
+        Restrictions,
+        oneshot::Sender<ToolOutcome>,
     ),
 }
 
@@ -65,6 +71,9 @@ impl Workbench {
             HostRequest::Checkup(answer) => drop(answer.send(executor.checkup())),
             HostRequest::Verify(requested, answer) => {
                 drop(answer.send(executor.verify_changes(&requested)));
+            }
+            HostRequest::VerifyRestricted(request, restrictions, answer) => {
+                drop(answer.send(executor.verify_restricted(&request, &restrictions)));
             }
             HostRequest::Prepare(call, ..) if executor.has_started(&call) => {
                 return Some(HostEvent::Prepared(call.call_id, Preparation::Started));

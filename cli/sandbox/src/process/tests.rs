@@ -52,14 +52,20 @@ fn a_cancelled_command_ends_at_once_and_no_other_begins() {
     let ended = started(&script, None, 600_000, &cancelled);
     other.join().unwrap();
     assert!(
-        matches!(ended, Err(aiex_project::ProjectError::Cancelled.into())),
+        matches!(
+            ended,
+            Err(SandboxError::Project(aiex_project::ProjectError::Cancelled))
+        ),
         "{ended:?}"
     );
     assert!(waited.elapsed_ms() < 60_000);
     let script = format!("touch {}", never.display());
     let ended = started(&script, None, 600_000, &cancelled);
     assert!(
-        matches!(ended, Err(aiex_project::ProjectError::Cancelled.into())),
+        matches!(
+            ended,
+            Err(SandboxError::Project(aiex_project::ProjectError::Cancelled))
+        ),
         "{ended:?}"
     );
     assert!(!never.exists());

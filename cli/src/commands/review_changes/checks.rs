@@ -16,7 +16,7 @@ use aiex_executor::compiler_facts::recorded_tests;
 use aiex_executor::tool_host::ToolHost;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::Verify;
-use aiex_tools::{BaseTree, BuildFacts, FileChange, Requested, VerdictPurpose};
+use aiex_tools::{BaseTree, BuildFacts, FileChange, Request, VerdictPurpose};
 use similar::{ChangeTag, TextDiff};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -135,10 +135,10 @@ pub(crate) fn verdict(
     let starting = ToolHost::start(invocation.tools_place(workplace, &invocation.settings(None)?))?;
     to_end(async {
         let mut host = starting.ready().await?;
-        let answered = host.verify(Requested {
+        let answered = host.verify(Request {
             in_copy: true,
             test_changes: workplace.settings.test_changes(),
-            ..Requested::new(VerdictPurpose::Request, base)
+            ..Request::new(VerdictPurpose::Request, base)
         })?;
         let verdict = invocation
             .interrupt

@@ -89,24 +89,19 @@ fn verify_in(invocation: &Invocation, root: &Path, session: &GuestSession) -> Re
         root,
         Duration::from_secs(GuestAgent::TIMEOUT_S.into()),
     )?;
-    let Some(key) = tree.work(session)? else {
+    let Some(changes) = tree.changes(session)? else {
         return output
             .result("this session has changed nothing here, so nothing was verified")
             .map(|()| true);
     };
     // who asks again after a failure wants another run
-    if let Some(known) = tree.known_verdict(&key)
+    if let Some(known) = tree.known_verdict(&changes.key)
         && known.outcome() == VerdictOutcome::Passed
         && permission.restrictions == Restrictions::default()
     {
         return output.result(&aiex_tools::describe(&known)).map(|()| true);
     }
-    let outcome = tree.verify(
-        session,
-        &key,
-        permission.call_id.clone(),
-        permission.restrictions.clone(),
-    )?;
+    let outcome = tree.verify(session, changes, permission.restrictions.clone())?;
     output.result(&outcome.output)?;
     if let Err(error) = crate::runtime::to_end(permission.report(invocation, &outcome)) {
         output.result(&format!(

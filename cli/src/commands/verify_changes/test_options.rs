@@ -7,14 +7,34 @@ use std::path::{Path, PathBuf};
 
 pub(super) fn test_options(
     args: &VerifyChanges,
+    question: super::Question,
     cwd: &Path,
     root: &Path,
 ) -> Result<TestOptions, Error> {
     let paths = args.paths.iter().map(|given| test_path(given, cwd, root));
+    let mut paths = paths.collect::<Result<Vec<_>, _>>()?;
+
+    // Like `mix test`, `aiex test` is only about the Mix project that it runs in.
+    let mut project = None;
+    if question == super::Question::IsSuiteGreen && paths.is_empty() {
+        project = Some(project_around(cwd, root)?);
+    }
+
+    // With a coverage threshold, Mix is given every file unless paths are named.
+    let is_inner = |project: &mut WorkspacePath| *project != WorkspacePath::root();
+    if args.arguments.iter().any(|word| word == "--cover") {
+        paths.extend(
+            project
+                .take_if(is_inner)
+                .map(|project| (project, String::new())),
+        );
+    }
+
     Ok(TestOptions {
-        paths: paths.collect::<Result<_, _>>()?,
+        paths,
+        project,
         arguments: args.arguments.clone(),
-        is_watched: args.watch,
+        ignores_records: args.all,
         maps: args
             .map
             .as_ref()
@@ -22,6 +42,24 @@ pub(super) fn test_options(
             .transpose()?,
         echo: None,
     })
+}
+
+/// Returns the nearest directory at or above `cwd` that has a `mix.exs`.
+fn project_around(cwd: &Path, root: &Path) -> Result<WorkspacePath, Error> {
+    let mut directories = cwd
+        .ancestors()
+        .take_while(|directory| directory.starts_with(root));
+    let Some(directory) = directories.find(|directory| directory.join("mix.exs").is_file()) else {
+        let code = aiex_contract::ErrorCode::NotFound;
+        return Err(Error::refused(
+            code,
+            "there is no mix.exs here",
+            "change to a Mix project",
+        ));
+    };
+
+    let (project, _lines) = test_path(".", directory, root)?;
+    Ok(project)
 }
 
 fn test_path(given: &str, cwd: &Path, root: &Path) -> Result<(WorkspacePath, String), Error> {
@@ -39,7 +77,7 @@ fn test_path(given: &str, cwd: &Path, root: &Path) -> Result<(WorkspacePath, Str
     let path = inside().ok_or_else(|| {
         Error::usage(
             format!("the project has no file or directory {file}"),
-            "name tests as for mix test; its options go after --",
+            "name tests as for mix test; after `aiex verify changes`, its options go behind --",
         )
     })?;
     Ok((path, given[file.len()..].to_owned()))

@@ -38,6 +38,7 @@ mod outside;
 mod outside_notes;
 mod own_files;
 mod planted_files;
+mod project_check;
 mod project_copy;
 mod read_git;
 mod read_only;
@@ -84,7 +85,7 @@ use unasked_commands::Refusals;
 pub use checkup::CheckupLine;
 pub(crate) use evaluation::EvaluationVm;
 pub use git_undo::GitUndo;
-pub use guest_work::GuestWork;
+pub use guest_work::{GuestChanges, GuestWork};
 pub use hook_answers::{HookAnswer, HookReport};
 pub use hook_inputs::shell_line;
 pub use hook_selection::{Hook, HookEvent};
@@ -94,8 +95,7 @@ pub use read_git::ProjectGit;
 pub use server::ServerLaunch;
 pub(super) use trial_vm::TrialVm;
 pub(super) use unasked_commands::{DATABASE_AT_STAKE, is_meant_for_database};
-pub use verification::Requested;
-pub(super) use verification::{MixFormatter, TurnMemory};
+pub(super) use verification::{TurnMemory, format_plan};
 
 /// Time a command gets unless the call says otherwise.
 const COMMAND_DEFAULT: Duration = Duration::from_secs(120);
@@ -142,7 +142,7 @@ impl Executor {
         {
             return Err(Error::Outdated);
         }
-        self.memory().forget_runs();
+        self.forget_runs();
         self.memory().objections.remove(&wanted.words());
         self.session_record()
             .inspect(|record| record.note_command());

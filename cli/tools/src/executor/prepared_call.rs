@@ -7,7 +7,7 @@ use aiex_tool_calls::{Commit, Effect, RunCommand, Tool, content_hash, edit::unif
 
 use super::{
     Executor,
-    commands::{DATABASE_AT_STAKE, MixFormatter, is_meant_for_database, is_repeatable},
+    commands::{DATABASE_AT_STAKE, format_plan, is_meant_for_database, is_repeatable},
     guards::GuardNotes,
     outcome_builder::OutcomeBuilder,
     plan_writes::{PlannedFile, RefactoringNotes, WritePlan},
@@ -310,7 +310,7 @@ impl Executor {
     pub(super) fn write_plan(&self, tool: Tool, trail: &mut AccessLog) -> Result<WritePlan> {
         let Some(prepared) = &self.prepared else {
             let plan = self.with_deny_list(Vec::new()).plan(tool, trail)?;
-            return MixFormatter { tools: self }.formatted(plan, trail);
+            return Ok(format_plan(self, plan, trail));
         };
         for file in &prepared.files {
             let present = self.workspace.place(&file.path).and_then(|place| {

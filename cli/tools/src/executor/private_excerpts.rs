@@ -41,7 +41,9 @@ impl Executor {
         let mut files = self.files(true)?;
         files.retain(is_private);
 
-        let texts = files.iter().map(|path| self.text_or_empty(path.as_str()));
+        let texts = files
+            .iter()
+            .map(|path| self.workspace.project().text_or_empty(path.as_str()));
         Some(texts.map(|text| letters_and_digits(&text)).collect())
     }
 }

@@ -132,7 +132,11 @@ impl Executor {
             "config/runtime.exs",
             "test/test_helper.exs",
         ]
-        .map(|name| self.text_or_empty(project.child(name).as_str()));
+        .map(|name| {
+            self.workspace
+                .project()
+                .text_or_empty(project.child(name).as_str())
+        });
         let without_secrets = self.under(&Default::default());
         let is_loaded = |path: &String| {
             let name = path.rsplit('/').next().unwrap_or(path);

@@ -1,8 +1,6 @@
 //! The base of the work in this tree, and whether a session's work still needs a verdict.
 
-use std::collections::BTreeSet;
-
-use aiex_checkpoints::{BaseTree, Blob, Checkpoints, ObjectId, Overlay};
+use aiex_checkpoints::{BaseTree, Checkpoints, ObjectId, Overlay};
 use aiex_project::clock::today_ms;
 use aiex_verify::inputs::tree_hash;
 
@@ -17,9 +15,6 @@ impl Executor {
 
     /// Without a session, it is Git's `HEAD`.
     pub fn base(&self) -> BaseTree {
-        if let Some(guest) = &self.memory().guest {
-            return guest.base.clone();
-        }
         let of_commit = || self.git().base_since("HEAD").unwrap_or_default();
         let Some(record) = self.session_record() else {
             return of_commit();
@@ -75,36 +70,8 @@ impl Executor {
     /// None without a session.
     pub(super) fn session_changes(&self) -> Vec<FileChange> {
         self.session_record()
-            .map(|_| self.changed_texts(&self.base(), &[]))
+            .map(|_| aiex_verify::changed_texts(&self.workspace, &self.base(), &[]))
             .unwrap_or_default()
-    }
-
-    /// The text files that differ from a base, and the `named` ones. Leaves out what this call may not read.
-    pub(super) fn changed_texts(&self, base: &BaseTree, named: &[String]) -> Vec<FileChange> {
-        let paths = BTreeSet::from_iter(
-            base.without_work
-                .iter()
-                .flat_map(|tree| tree.keys())
-                .chain(named),
-        );
-        let change = |path: &String| {
-            let place = self.workspace.place(path).ok()?;
-            let after = place
-                .root
-                .read_text_if_any(&place.path)
-                .ok()?
-                .map(|file| file.content);
-            let before = match base.without_work.iter().find_map(|tree| tree.get(path)) {
-                Some(blob) => blob.as_ref().and_then(Blob::text).map(str::to_owned),
-                None => after.clone(),
-            };
-            Some(FileChange {
-                path: path.clone(),
-                before,
-                after,
-            })
-        };
-        paths.into_iter().filter_map(change).collect()
     }
 
     /// True when earlier turns of this session left work that has not passed whole. Starts no VM.

@@ -1,14 +1,15 @@
 //! What is kept of a session across its turns: its checkpoints, whether its work has passed, and its red tests.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs, io,
     path::{Path, PathBuf},
 };
 
 use aiex_checkpoints::WorkStep;
-use aiex_contract::{Task, TurnNumber};
-use aiex_project::listing::names;
+use aiex_contract::{Task, TestStandings, TurnNumber};
+use aiex_project::{WorkspacePath, listing::names};
+use aiex_verify::tally::Tally;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{Executor, background_writes::BackgroundMark, create_private};
@@ -106,7 +107,7 @@ impl Executor {
         let words = text.split(|it: char| !it.is_alphanumeric() && !"_-./".contains(it));
         let files = words
             .map(|it| it.trim_end_matches('.').trim_start_matches("./"))
-            .filter(|it| it.ends_with("_test.exs"));
+            .filter(|it| it.ends_with(".exs"));
         self.memory().named_tests.extend(files.map(str::to_owned));
     }
 
@@ -234,8 +235,41 @@ impl SessionRecord {
         read(&self.0.join(RED_TESTS)).unwrap_or_default()
     }
 
-    pub(super) fn keep_red_tests(&self, tests: &BTreeMap<String, RedFile>) {
-        self.write(&self.0.join(RED_TESTS), tests);
+    /// Notes the failing tests of a run. Returns the tests that were seen failing before and that pass now.
+    pub(super) fn note_run(
+        &self,
+        project: &WorkspacePath,
+        ran: &Tally,
+        standings: &TestStandings,
+    ) -> Vec<String> {
+        let (mut red, mut repaired) = (self.red_tests(), Vec::new());
+        let counted = BTreeSet::from_iter(standings.counted());
+
+        for test in ran
+            .0
+            .iter()
+            .filter(|test| test.has_passed() || test.has_failed())
+        {
+            let path = project.child(test.id.file.as_deref().unwrap_or_default());
+            let file = red.entry(path.to_string()).or_default();
+
+            let name = test.unique_name();
+            let was_red = file
+                .names
+                .extract_if(.., |red_name| *red_name == name)
+                .count()
+                > 0;
+            if test.has_failed() {
+                file.names.push(name);
+                file.counts |= counted.contains(&test.label());
+            } else if was_red {
+                repaired.push(test.label());
+            }
+        }
+
+        red.retain(|_path, file| !file.names.is_empty());
+        self.write(&self.0.join(RED_TESTS), &red);
+        repaired
     }
 
     pub(super) fn note_gap(&self) {

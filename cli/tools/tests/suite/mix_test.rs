@@ -1,8 +1,8 @@
 //! A verdict runs the project's own `mix test`: its concurrency, formatters, aliases and options.
 
 use crate::project::{Project, steps};
-use crate::test_map::{change, change_with, make_async, put_test, shop};
-use aiex_tools::{BaseTree, FileChange, Requested, TestOptions, Verdict, VerdictPurpose};
+use crate::test_map::{change, change_with, make_async, put_test, shop, watched_change};
+use aiex_tools::{BaseTree, FileChange, Request, TestOptions, Verdict, VerdictPurpose};
 
 const LIB: &str = "lib/shop.ex";
 
@@ -143,7 +143,7 @@ fn an_old_failure_runs_again_only_when_its_file_is_affected() {
         }]);
         project
             .executor
-            .verify_changes(&Requested::new(VerdictPurpose::Request, base))
+            .verify_changes(&Request::new(VerdictPurpose::Request, base))
             .unwrap()
     };
     check(&verify("other1", "other2"), "passed", "not counted");
@@ -205,11 +205,7 @@ fn a_warm_vm_compiles_a_test_file_again_unless_it_computes_only_constants() {
         crate::test_map::put_test(&project, name, &body);
     }
     let compiled = |path, old, new| {
-        let watched = TestOptions {
-            is_watched: true,
-            ..TestOptions::default()
-        };
-        let (verdict, ran) = change_with(&project, watched, path, old, new);
+        let (verdict, ran) = watched_change(&project, path, old, new);
         check(&verdict, "passed", "");
         let names = ran
             .split(' ')

@@ -1,8 +1,7 @@
 //! What a warm VM compiles again. Each module here notes its compilation in the file `runs`.
 
 use crate::project::Project;
-use crate::test_map::change_with;
-use aiex_tools::TestOptions;
+use crate::test_map::watched_change;
 
 const LIB: &str = "lib/rates.ex";
 const RATES: &str = "defmodule Rates do
@@ -34,11 +33,7 @@ end
 
 /// Gives whether the verdict failed, and what was compiled.
 fn save(project: &Project, path: &str, old: &str, new: &str) -> (bool, String) {
-    let watched = TestOptions {
-        is_watched: true,
-        ..TestOptions::default()
-    };
-    let (verdict, compiled) = change_with(project, watched, path, old, new);
+    let (verdict, compiled) = watched_change(project, path, old, new);
     assert!(verdict.warm || old.is_empty(), "{new}: {verdict:?}");
     (verdict.has_failed(), compiled)
 }

@@ -2,7 +2,9 @@
 
 use crate::project::{Project, steps};
 use aiex_contract::StepStatus;
-use aiex_tools::{BaseTree, FileChange, Policy, Requested, TestOptions, Verdict, VerdictPurpose};
+use aiex_tools::{
+    BaseTree, Caller, FileChange, Policy, Request, TestOptions, Verdict, VerdictPurpose,
+};
 use serde_json::json;
 
 const SHOP: &str = r#"defmodule Shop do
@@ -115,6 +117,27 @@ pub fn change_with(
     old: &str,
     new: &str,
 ) -> (Verdict, String) {
+    change_for(project, (Caller::Command, tests), path, old, new)
+}
+
+/// Makes a change as a save under `--watch` does.
+pub fn watched_change(project: &Project, path: &str, old: &str, new: &str) -> (Verdict, String) {
+    change_for(
+        project,
+        (Caller::Watcher, TestOptions::default()),
+        path,
+        old,
+        new,
+    )
+}
+
+fn change_for(
+    project: &Project,
+    (caller, tests): (Caller, TestOptions),
+    path: &str,
+    old: &str,
+    new: &str,
+) -> (Verdict, String) {
     let before = std::fs::read_to_string(project.path(path)).ok();
     let after = before.as_deref().unwrap_or_default().replacen(old, new, 1);
     project.put(path, &after);
@@ -126,9 +149,10 @@ pub fn change_with(
     }]);
     let verdict = project
         .executor
-        .verify_changes(&Requested {
+        .verify_changes(&Request {
+            caller,
             tests,
-            ..Requested::new(VerdictPurpose::Request, base)
+            ..Request::new(VerdictPurpose::Request, base)
         })
         .unwrap();
     let runs = project.text("runs");

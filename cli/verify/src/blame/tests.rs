@@ -43,7 +43,7 @@ fn ruling(setting: &str, runs: &str) -> String {
     };
     let inquiry = Inquiry {
         purpose: if setting == "all" {
-            VerdictPurpose::WholeSuite
+            VerdictPurpose::Suite
         } else {
             VerdictPurpose::LastCheck
         },

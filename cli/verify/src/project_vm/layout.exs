@@ -61,7 +61,7 @@ defmodule Aiex.Layout do
   end
 
   # As `mix test` finds them.
-  defp tests(root, config) do
+  def tests(root, config) do
     {pattern, filters} =
       if Version.match?(System.version(), ">= 1.19.0-dev"),
         do: {"*.{ex,exs}", config[:test_load_filters] || [&String.ends_with?(&1, "_test.exs")]},

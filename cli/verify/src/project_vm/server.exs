@@ -57,6 +57,7 @@ defmodule Mix.Tasks.Aiex.Serve do
 
   defp answer("prepare", [], _results), do: with(:ok <- dependencies(), do: preload())
   defp answer("checkup", [], results), do: Aiex.Checkup.run(results)
+  defp answer("roles", paths, results), do: Aiex.Roles.write(paths, results)
   defp answer("format", texts, results), do: Aiex.Format.run(texts, results)
 
   defp answer("test", files, results),

@@ -2,12 +2,28 @@
 
 use std::collections::BTreeSet;
 
-use crate::{FileChange, selection::is_test};
+use aiex_reading::analyze_file;
+use aiex_syntax::chunk::{Chunk, ChunkKind};
 
-/// Tests, their helpers, support modules and fixtures. The path is relative to a Mix project or an umbrella.
-pub fn is_test_side(path: &str) -> bool {
-    let mut directories = path.split('/').take_while(|name| *name != "lib");
-    is_test(path) || path.ends_with("test_helper.exs") || directories.any(|name| name == "test")
+use crate::FileChange;
+
+/// Returns true if the present text of a file still has the test that its earlier text had at `line`, unchanged.
+pub fn has_test_with_same_text(path: &str, before: &str, line: u32, after: &str) -> bool {
+    let is_at_line = |chunk: &Chunk| {
+        let mut spans = chunk.spans.iter();
+        matches!(chunk.kind, ChunkKind::Test { .. })
+            && spans.any(|span| (span.start_line..=span.end_line).contains(&line))
+    };
+    let Some(old) = analyze_file(path, before)
+        .chunks
+        .into_iter()
+        .find(is_at_line)
+    else {
+        return false;
+    };
+
+    let mut present = analyze_file(path, after).chunks.into_iter();
+    present.any(|new| new.kind == old.kind && new.body_hash == old.body_hash)
 }
 
 /// True for a change of ExUnit's configuration, or of what `mix.exs` says about tests.

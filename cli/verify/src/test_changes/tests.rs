@@ -68,6 +68,7 @@ fn only_a_test_that_passed_at_the_base_is_named() {
         ),
     ] {
         let runs = TestRuns {
+            untouched: Vec::new(),
             edited: vec!["a".into(), "b".into()],
             base: tally(base),
             old_tests: tally(old_tests),

@@ -281,6 +281,7 @@ pub(super) fn steps(verdict: &Verdict) -> Markup {
         }
         ul.row.verdict { @for step in &verdict.steps { li {
             @match step.status {
+                StepStatus::Passed if step.has_only_old_failures() => { span.warn { (icon(WARNING)) " " (step.name) ": no new failures" } }
                 StepStatus::Passed if step.passed_with_warnings() => { span.warn { (icon(WARNING)) " " (step.name) } }
                 StepStatus::Passed => { span.fine { (icon(CHECK)) } " " (step.name) span.sr { " passed" } }
                 StepStatus::Failed => { b.bad { (icon(WARNING)) " " (step.name) " failed" } }

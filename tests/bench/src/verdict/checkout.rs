@@ -2,7 +2,7 @@
 
 use crate::Bench;
 use aiex_tools::{
-    BaseTree, Config, Executor, Grant, Policy, Requested, SourceTexts, ToolCall, Verdict,
+    BaseTree, Config, Executor, Grant, Policy, Request, SourceTexts, ToolCall, Verdict,
     VerdictPurpose,
 };
 use anyhow::{Context, Result, ensure};
@@ -76,14 +76,18 @@ impl Checkout {
 
     /// Runs the whole suite, which fills the test map.
     pub(super) fn record(&self) -> Result<()> {
-        let all = Requested {
+        let all = Request {
             paths: vec![".".into()],
-            ..Requested::new(VerdictPurpose::WholeSuite, BaseTree::default())
+            tests: aiex_tools::TestOptions {
+                ignores_records: true,
+                ..Default::default()
+            },
+            ..Request::new(VerdictPurpose::Suite, BaseTree::default())
         };
         let mut verdict = self.executor()?.verify_changes(&all)?;
         if verdict.has_failed() {
             // a flaky file gets a second chance
-            verdict = self.executor()?.verify_changes(&Requested {
+            verdict = self.executor()?.verify_changes(&Request {
                 purpose: VerdictPurpose::Request,
                 ..all
             })?;

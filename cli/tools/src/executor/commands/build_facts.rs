@@ -22,10 +22,10 @@ impl Executor {
         for project in sources
             .keys()
             .filter(|it| it.ends_with("mix.exs"))
-            .filter_map(|it| self.mix_project(&WorkspacePath::parse(it).ok()?))
+            .filter_map(|it| self.mix_projects().nearest(&WorkspacePath::parse(it).ok()?))
         {
             owners
-                .entry(self.owner(&project))
+                .entry(self.mix_projects().owner_of(&project))
                 .or_default()
                 .push(project);
         }

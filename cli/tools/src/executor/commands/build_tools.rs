@@ -27,7 +27,7 @@ impl Executor {
         let theirs = theirs.unwrap_or_else(|| {
             self.config
                 .project_root
-                .join(self.owner(project).as_str())
+                .join(self.mix_projects().owner_of(project).as_str())
                 .join("_build")
         });
         let is_chosen = self

@@ -3,7 +3,7 @@
 use std::{fs, path::PathBuf};
 
 use aiex_graph::mix_file::read_mix_file;
-use aiex_project::{WorkspacePath, digest::parts_hash};
+use aiex_project::{MixProjects, WorkspacePath, digest::parts_hash};
 
 use super::{
     super::{Executor, create_private},
@@ -18,7 +18,7 @@ impl Executor {
     /// Build output of our own, so that a developer's `_build` is neither locked nor spoilt. Projects that stand
     /// apart may want other versions of a dependency; the applications of an umbrella share theirs.
     pub(super) fn build_directory(&self, project: &WorkspacePath, environment: &str) -> PathBuf {
-        let name = match self.owner(project).as_str() {
+        let name = match self.mix_projects().owner_of(project).as_str() {
             "" => environment.to_owned(),
             apart => format!("{environment}-{}", &parts_hash(&[apart])[..16]),
         };
@@ -92,12 +92,14 @@ impl Executor {
         is_whole: bool,
     ) -> Result<BuildSeed> {
         let root = self.workspace.project();
-        let lock = root.read_text(&self.owner(project).child("mix.lock"));
+        let lock = root.read_text(&self.mix_projects().owner_of(project).child("mix.lock"));
         let build = self.build_directory(project, name);
         create_private(&build)?;
         Ok(BuildSeed {
             build,
-            project: root.location().join(self.owner(project).as_str()),
+            project: root
+                .location()
+                .join(self.mix_projects().owner_of(project).as_str()),
             seed,
             main_project: self.worktrees().main_project(project),
             dependencies: self
@@ -114,7 +116,10 @@ impl Executor {
         project: &WorkspacePath,
         environment: &str,
     ) -> Option<PathBuf> {
-        let (root, owner) = (self.workspace.project(), self.owner(project));
+        let (root, owner) = (
+            self.workspace.project(),
+            self.mix_projects().owner_of(project),
+        );
         let directory = root.location().join(owner.as_str());
         let variable = |name: &str| self.config.variables.get(name);
         let text = root.read_text(&owner.child("mix.exs")).ok()?.content;
@@ -142,8 +147,7 @@ impl Executor {
             .map(|()| build)
     }
 
-    /// The project that holds the dependencies, their lock and the build.
-    pub(super) fn owner(&self, project: &WorkspacePath) -> WorkspacePath {
-        self.umbrella(project).unwrap_or_else(|| project.clone())
+    pub(in crate::executor) fn mix_projects(&self) -> MixProjects<'_> {
+        MixProjects(self.workspace.project())
     }
 }

@@ -6,13 +6,14 @@ use std::{collections::BTreeSet, path::Path, time::Duration};
 use aiex_contract::Obstacle;
 use aiex_project::{Lock, WorkspacePath};
 use aiex_verify::{
+    MixRequest,
     obstacles::{self, Blocked},
     project_vm::{Verb, VmStatus},
     tally::counted,
     telling_line,
 };
 
-use super::{super::Executor, mix::MixRequest, sandbox_job_builder::Start};
+use super::{super::Executor, sandbox_job_builder::Start};
 use crate::{Grant, access_log::AccessLog};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -61,7 +62,7 @@ impl Executor {
             return lines;
         }
         lines.extend(self.try_machine());
-        if self.mix_project(&root).is_none() {
+        if self.mix_projects().nearest(&root).is_none() {
             return lines;
         }
         let text = match self.load_project(&root) {

@@ -11,6 +11,7 @@ use aiex_project::{Lock, WalkFilter, WorkspacePath, listing::signature, walk};
 use aiex_sandbox::output_sanitizing::{clip, without_controls};
 use aiex_tool_calls::Evaluate;
 use aiex_verify::{
+    COMPILE_LIMIT, MixAnswer, MixRequest,
     inputs::FileHashes,
     is_compiled, is_source_error, obstacles,
     project_vm::{Verb, VmStatus},
@@ -18,10 +19,9 @@ use aiex_verify::{
 
 use super::{
     super::Executor,
-    mix::{MixAnswer, MixRequest, ProjectVm, ended},
+    mix::{ProjectVm, ended},
     project_copy::{Copy, CopyPurpose, EVALUATIONS, LEFT_OUT},
     test_databases::DATABASE_VARIABLES,
-    verification::COMPILE_LIMIT,
 };
 use crate::{
     ToolStatus, Verdict,
@@ -60,7 +60,7 @@ impl Executor {
                 .filter(|(answer, text)| answer.status != VmStatus::Ok && !is_source_error(text));
             // the model's code chooses where it connects, so only the start of the application leads to a question
             let blocked = failed
-                .filter(|it| it.0.is_first())
+                .filter(|it| it.0.is_first)
                 .and_then(|(answer, text)| obstacles::explain(&answer.needs(), text, self));
             (evaluated, blocked)
         });
@@ -68,8 +68,7 @@ impl Executor {
             evaluated.inspect_err(|error| trail.refused("execute", LINE, error))?;
         trail.allowed_with("execute", LINE, self.tier_note(), text.len() as u64);
         trail.extend(&answer.finished.accesses);
-        let has_not_started =
-            answer.status != VmStatus::Ok && answer.is_first() && blocked.is_none();
+        let has_not_started = answer.status != VmStatus::Ok && answer.is_first && blocked.is_none();
         text.extend(blocked.map(|it| format!("\n{}; {}", it.obstacle.cause, it.obstacle.remedy)));
         text.extend(
             self.remarks_on_hidden("", has_not_started)
@@ -121,7 +120,7 @@ impl Executor {
     ) -> Result<(MixAnswer, String)> {
         let place = WorkspacePath::parse(wanted.project.as_deref().unwrap_or("."))?;
         self.workspace.project().kind(&place)?;
-        let project = &self.mix_project(&place).ok_or_else(|| {
+        let project = &self.mix_projects().nearest(&place).ok_or_else(|| {
             Evaluate::unusable("there is no mix.exs here; name its directory as `project`")
         })?;
         let time = self
@@ -233,7 +232,7 @@ impl Executor {
         }
         let copy = self.copy_beneath(CopyPurpose::Evaluation(number))?;
         let start = || -> Result<_> {
-            let mut job = self.copied_job(&copy, &request.start())?;
+            let mut job = self.copied_job(&copy, &super::mix::start_of(request))?;
             for (_, value) in job.env.iter_mut().filter(|it| {
                 !self.config.policy.share_test_database && DATABASE_VARIABLES.contains(&&*it.0)
             }) {

@@ -31,7 +31,9 @@ impl Executor {
             .iter()
             .filter_map(WorkspacePath::split_last)
             .filter(|(_, name)| *name == "mix.exs");
-        let owners = BTreeSet::from_iter(projects.map(|(project, _)| self.owner(&project)));
+        let owners = BTreeSet::from_iter(
+            projects.map(|(project, _)| self.mix_projects().owner_of(&project)),
+        );
         let versions = FetchedVersions::from_iter(
             owners
                 .iter()

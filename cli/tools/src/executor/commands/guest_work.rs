@@ -2,14 +2,14 @@
 //!
 //! The time between two of them is one step, as a command is. So what Git brought meanwhile is nobody's work.
 
-use std::{fs, path::PathBuf, time::Duration};
+use std::{fs, path::PathBuf};
 
 use aiex_checkpoints::{
     BaseTree, Checkpoints, Evidence, Overlay, Retention, TakeBackScope, WorkStep,
 };
 use aiex_project::{
     Lock,
-    clock::{Stopwatch, today_ms, unique_name},
+    clock::{today_ms, unique_name},
     digest::parts_hash,
 };
 use aiex_verify::inputs::tree_hash;
@@ -40,12 +40,13 @@ struct GuestRecord {
     has_gap: bool,
 }
 
-/// What the next `verify` goes by.
+/// What another agent's session has changed so far.
 #[derive(Debug)]
-pub(in crate::executor) struct GuestCall {
-    pub(in crate::executor) base: BaseTree,
-    pub(super) waited: Stopwatch,
-    pub(super) limit: Duration,
+pub struct GuestChanges {
+    /// A hash of everything that the verdict on these changes depends on.
+    pub key: String,
+    /// The tree without the changes.
+    pub base: BaseTree,
 }
 
 impl Executor {
@@ -89,17 +90,11 @@ impl GuestWork<'_> {
             .map_err(unstored)
     }
 
-    /// Has `verify` compare with this work's base, and end its tests within `limit`. Gives a hash of all that its verdict
-    /// depends on, or `None` when there is no work. Starts no VM.
+    /// Returns what the session has changed, or `None` if it has changed nothing. This starts no VM.
     ///
     /// # Errors
     /// When the tree cannot be stored.
-    pub fn prepare_verdict(
-        mut self,
-        began_unix_s: Option<i64>,
-        limit: Duration,
-    ) -> Result<Option<String>> {
-        let waited = Stopwatch::start();
+    pub fn changes(mut self, began_unix_s: Option<i64>) -> Result<Option<GuestChanges>> {
         if self.record.open.is_none() {
             self.begin_late(began_unix_s)?;
         }
@@ -123,12 +118,7 @@ impl GuestWork<'_> {
         };
         let granted = format!("{:?}", self.tools.grants().granted);
         let key = parts_hash(&[&tree, &granted, &format!("{base:?}")]);
-        self.tools.memory().guest = Some(GuestCall {
-            base,
-            waited,
-            limit,
-        });
-        Ok(Some(key))
+        Ok(Some(GuestChanges { key, base }))
     }
 
     /// In a worktree that the session has entered since, the base is the commit that was checked out then.

@@ -33,8 +33,6 @@ const HARMLESS: [&str; 6] = [
 ];
 /// Below the user's cache directory: precompiled NIFs, which would otherwise be downloaded.
 const NIF_CACHES: [&str; 2] = ["elixir_make", "rustler_precompiled/precompiled_nifs"];
-/// Questions about grants in one call: each grant may uncover the next need.
-const OFFERS_MAX: usize = 3;
 
 impl Executor {
     /// The project's Elixir. The first call may ask a version manager, which takes some 300 ms.
@@ -226,16 +224,9 @@ impl Executor {
     /// Does some work, and again for as long as the person grants what kept it from its end.
     pub(super) fn with_offers<T>(
         &self,
-        mut work: impl FnMut() -> (T, Option<Blocked>),
+        work: impl FnMut() -> (T, Option<Blocked>),
     ) -> (T, Option<Blocked>) {
-        for _ in 0..OFFERS_MAX {
-            let (done, blocked) = work();
-            let offers = blocked.as_ref().map_or(&[][..], |it| &it.offers);
-            if !self.is_granted_on_offer(offers) {
-                return (done, blocked);
-            }
-        }
-        work()
+        aiex_verify::with_offers(|grants| self.is_granted_on_offer(grants), work)
     }
 
     /// Asks the person, and keeps the answer.
@@ -258,7 +249,7 @@ impl Executor {
             .any(|grant| matches!(grant, Grant::Variable(_)))
         {
             let texts = ["config/config.exs", "config/test.exs", "config/runtime.exs"]
-                .map(|path| self.text_or_empty(path));
+                .map(|path| self.workspace.project().text_or_empty(path));
             let names = texts
                 .iter()
                 .flat_map(|text| aiex_verify::obstacles::required_variables(text));

@@ -19,8 +19,9 @@ use aiex_project::{
     listing::{names, signature},
     walk,
 };
-use aiex_sandbox::{Finished, Job, ResidentProcess, output_sanitizing::clip};
+use aiex_sandbox::{Job, ResidentProcess, output_sanitizing::clip};
 use aiex_verify::{
+    MixAnswer, MixRequest, ResultFiles,
     project_vm::{NO_DATABASE, PROGRESS, REDIRECTION, Verb, VmStatus},
     suite_request::SuiteRequest,
 };
@@ -42,47 +43,28 @@ const NO_BUSY_WAITING: &str = "+sbwt none +sbwtdcpu none +sbwtdio none";
 /// What a VM reads anew for each verdict.
 const READ_ANEW: [&str; 2] = ["lib", "test"];
 
-/// One request to Mix.
-pub(super) struct MixRequest<'r> {
-    /// Where it runs.
-    pub(super) project: &'r WorkspacePath,
-    pub(super) environment: &'r str,
-    pub(super) verb: Verb,
-    pub(super) fields: Vec<String>,
-    pub(super) limit: Duration,
-}
-
-/// What came of it.
-pub(super) struct MixAnswer {
-    pub(super) status: VmStatus,
-    pub(super) finished: Finished,
-    /// The VM had compiled the project before.
-    pub(super) is_warm: bool,
+/// The results of one request, in the directory that the VM shares with us.
+struct RequestResults {
     exchange: Arc<Exchange>,
+    /// The requests of a VM are numbered from 1.
     number: usize,
 }
 
-impl MixAnswer {
-    /// One of its result files; they last until the next request.
-    pub(super) fn text(&self, name: &str) -> Option<String> {
+impl ResultFiles for RequestResults {
+    fn text(&self, name: &str) -> Option<String> {
         self.exchange.text(&format!("{}/{name}", self.number))
     }
 
-    /// The BEAM file of a module that the VM has compiled beside Mix's build.
-    pub(super) fn edited_module(&self, atom: &str) -> Option<Vec<u8>> {
+    fn edited_module(&self, atom: &str) -> Option<Vec<u8>> {
         let path = WorkspacePath::parse(&format!("edited/{atom}.beam")).ok()?;
+
         match self.exchange.blob(path.as_str())? {
             aiex_checkpoints::Blob::File { bytes, .. } => Some(bytes),
             aiex_checkpoints::Blob::Link(_) => None,
         }
     }
 
-    pub(super) const fn is_first(&self) -> bool {
-        self.number == 1
-    }
-
-    /// What the VM has asked of the machine in its life.
-    pub(super) fn needs(&self) -> String {
+    fn needs(&self) -> String {
         self.exchange.needs()
     }
 }
@@ -211,7 +193,7 @@ impl Executor {
                 .is_some_and(|vm| vm.has_compiled);
         // an umbrella compiles at its root, and each of its applications has its own formatter
         let only_formats = request.verb == Verb::Format
-            && (spares_warm_vm || self.umbrella(request.project).is_some());
+            && (spares_warm_vm || self.mix_projects().umbrella_of(request.project).is_some());
         let slot = format!(
             "{}{}",
             request.environment,
@@ -248,7 +230,7 @@ impl Executor {
 
     fn ask_in_copy(&self, request: &MixRequest<'_>, copy: &Copy, line: &str) -> Result<MixAnswer> {
         let ask = || {
-            let job = self.copied_job(copy, &request.start())?;
+            let job = self.copied_job(copy, &start_of(request))?;
             let mut vm = self.start_vm(request, self.masked(job)?, String::new())?;
             self.ask_vm(&mut vm, request, line)?.ok_or_else(ended)
         };
@@ -270,9 +252,9 @@ impl Executor {
         let has_changed = self.follow_build(request.project, request.environment)?;
         let job = self.masked(match &self.check_copy {
             Some(copy) if request.environment == "test" => {
-                self.copied_job(copy, &request.start())?
+                self.copied_job(copy, &start_of(request))?
             }
-            _ => self.project_job(&request.start())?,
+            _ => self.project_job(&start_of(request))?,
         })?;
         let inputs = parts_hash(&[
             &sandbox_signature(&job),
@@ -378,8 +360,11 @@ impl Executor {
             status,
             finished: reply.finished,
             is_warm,
-            exchange: Arc::clone(&vm.exchange),
-            number: vm.requests,
+            is_first: vm.requests == 1,
+            results: Arc::new(RequestResults {
+                exchange: Arc::clone(&vm.exchange),
+                number: vm.requests,
+            }),
         }))
     }
 
@@ -396,11 +381,14 @@ impl Executor {
     fn settings_signature(&self, project: &WorkspacePath) -> Result<String> {
         let root = self.workspace.project();
         let mut files = walk(root, &WorkspacePath::root(), WalkFilter::Sources)?.files;
-        let owner = self.owner(project);
-        let projects = files
-            .iter()
-            .filter_map(WorkspacePath::split_last)
-            .filter(|(place, name)| *name == "mix.exs" && self.owner(place) == owner);
+        let owner = self.mix_projects().owner_of(project);
+        let projects =
+            files
+                .iter()
+                .filter_map(WorkspacePath::split_last)
+                .filter(|(place, name)| {
+                    *name == "mix.exs" && self.mix_projects().owner_of(place) == owner
+                });
         let anew = Vec::from_iter(
             projects
                 .map(|it| it.0)
@@ -410,7 +398,7 @@ impl Executor {
         files.retain(|path| !anew.iter().any(|directory| path.is_beneath(directory)));
         let configuration = walk(
             root,
-            &self.owner(project).child("config"),
+            &self.mix_projects().owner_of(project).child("config"),
             WalkFilter::AllBut(&[]),
         );
         files.extend(configuration.map(|found| found.files).unwrap_or_default());
@@ -420,15 +408,14 @@ impl Executor {
     }
 }
 
-impl MixRequest<'_> {
-    pub(super) fn start(&self) -> Start<'_> {
-        Start {
-            project: self.project,
-            program: Path::new("elixir"),
-            words: &[],
-            environment: self.environment,
-            limit: self.limit,
-        }
+/// Returns how the VM for a request is started.
+pub(super) fn start_of<'r>(request: &MixRequest<'r>) -> Start<'r> {
+    Start {
+        project: request.project,
+        program: Path::new("elixir"),
+        words: &[],
+        environment: request.environment,
+        limit: request.limit,
     }
 }
 
@@ -454,6 +441,7 @@ pub(super) fn ended() -> Error {
 const fn activity(verb: Verb, line: &str) -> &str {
     match verb {
         Verb::Layout => "selecting the tests",
+        Verb::Roles => "looking at the changed files",
         Verb::Migrations => "rehearsing the migrations",
         Verb::Schemas => "reading the schemas",
         Verb::Prepare

@@ -48,7 +48,12 @@ impl Executor {
         let applies = !has_scripts
             && !self.config.policy.share_test_database
             && may_run_tests(&parts, &test_tasks(&parts, &mixfile), output)
-            && (mixfile.contains(":ecto") || self.text_or_empty("mix.lock").contains("\"ecto\":"));
+            && (mixfile.contains(":ecto")
+                || self
+                    .workspace
+                    .project()
+                    .text_or_empty("mix.lock")
+                    .contains("\"ecto\":"));
         applies.then_some(SHARED_DATABASE)
     }
 

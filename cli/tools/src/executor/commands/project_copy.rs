@@ -250,7 +250,7 @@ impl Executor {
         if let Some((_, older)) = copy
             .older_dependencies
             .iter()
-            .find(|(project, _)| *project == self.owner(start.project))
+            .find(|(project, _)| *project == self.mix_projects().owner_of(start.project))
         {
             build.dependencies = Some(older.clone());
             build.follow()?;
@@ -351,7 +351,9 @@ impl Executor {
             .and_then(|it| WorkspacePath::parse(it.strip_prefix(root).ok()?.to_str()?).ok());
         chosen
             .into_iter()
-            .chain([project, &self.owner(project)].map(|place| place.child("deps")))
+            .chain(
+                [project, &self.mix_projects().owner_of(project)].map(|place| place.child("deps")),
+            )
             .find(|place| self.workspace.may_lend(&root.join(place.as_str())))
     }
 
@@ -360,7 +362,7 @@ impl Executor {
         let place = self
             .config
             .project_root
-            .join(self.owner(project).as_str())
+            .join(self.mix_projects().owner_of(project).as_str())
             .join(self.config.variables.get("MIX_DEPS_PATH")?);
         place
             .canonicalize()

@@ -6,7 +6,6 @@ use std::{
     time::Duration,
 };
 
-use aiex_graph::mix_file::read_mix_file;
 use aiex_project::{WalkFilter, WorkspacePath, mixfile, walk};
 use aiex_sandbox::{Access, Job, Mount, Tier};
 use aiex_verify::obstacles::{GrantStanding, HostMachine};
@@ -268,7 +267,7 @@ impl Executor {
             let file = root.read_text(&place.child("mix.exs"));
             file.is_ok_and(|it| mixfile::runs_git(&it.content))
         };
-        if !runs_git(project.clone()) && !runs_git(self.owner(project)) {
+        if !runs_git(project.clone()) && !runs_git(self.mix_projects().owner_of(project)) {
             return Vec::new();
         }
         let mut directories = self.git_directories();
@@ -296,42 +295,6 @@ impl Executor {
             mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
         }
         mounts
-    }
-
-    /// The umbrella that a project is an application of.
-    pub(super) fn umbrella(&self, project: &WorkspacePath) -> Option<WorkspacePath> {
-        let (applications, _) = project.split_last()?;
-        let mut place = applications.clone();
-        loop {
-            let mixfile = self.workspace.project().read_text(&place.child("mix.exs"));
-            let holds = mixfile.is_ok_and(|file| {
-                read_mix_file(&file.content).apps_path.is_some_and(|apps| {
-                    WorkspacePath::parse(&apps).is_ok_and(|apps| {
-                        applications.as_str() == place.child(apps.as_str()).as_str()
-                    })
-                })
-            });
-            if holds {
-                return Some(place);
-            }
-            place = place.split_last()?.0;
-        }
-    }
-
-    /// The nearest directory at or above `path` that holds a `mix.exs`.
-    pub(super) fn mix_project(&self, path: &WorkspacePath) -> Option<WorkspacePath> {
-        let mut place = path.clone();
-        loop {
-            if self
-                .workspace
-                .project()
-                .kind(&place.child("mix.exs"))
-                .is_ok()
-            {
-                return Some(place);
-            }
-            place = place.split_last()?.0;
-        }
     }
 }
 

@@ -39,7 +39,7 @@ impl Executor {
     }
 
     fn needs_short_partition(&self, project: &WorkspacePath) -> bool {
-        let folder = self.owner(project).child("config");
+        let folder = self.mix_projects().owner_of(project).child("config");
         let scripts = names(&self.config.project_root.join(folder.as_str()));
         let scripts = scripts
             .iter()
@@ -48,7 +48,9 @@ impl Executor {
         scripts
             .map(|name| folder.child(name))
             .chain([project.child("test").child("test_helper.exs")])
-            .any(|file| may_calculate_with_partition(&self.text_or_empty(file.as_str())))
+            .any(|file| {
+                may_calculate_with_partition(&self.workspace.project().text_or_empty(file.as_str()))
+            })
     }
 
     /// Drops the databases that were made under [`crate::Policy::worker`]. No other executor may still use them.

@@ -39,9 +39,12 @@ impl Executor {
         let path = self
             .check_tests(wanted)
             .inspect_err(|error| trail.refused("execute", &wanted.path, error))?;
-        let project = self.mix_project(&path).ok_or_else(|| Error::NoMixProject {
-            path: path.to_string(),
-        })?;
+        let project = self
+            .mix_projects()
+            .nearest(&path)
+            .ok_or_else(|| Error::NoMixProject {
+                path: path.to_string(),
+            })?;
         let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
         let (report, blocked) = self.with_offers(|| match self.toolchain() {
             Err(error) => (Ok(None), Some(error.into())),

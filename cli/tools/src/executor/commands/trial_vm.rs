@@ -4,13 +4,14 @@ use std::{fs, sync::PoisonError, time::Duration};
 
 use aiex_project::{Lock, WorkspacePath};
 use aiex_verify::{
+    MixRequest,
     inputs::FileHashes,
     project_vm::{Verb, VmStatus},
 };
 
 use super::{
     super::Executor,
-    mix::{MixRequest, ProjectVm},
+    mix::ProjectVm,
     project_copy::{Copy, CopyPurpose},
     tests_run::{Trial, preparing},
 };
@@ -111,7 +112,7 @@ impl Executor {
             return Ok(None);
         };
         let copy = self.copy_beneath(CopyPurpose::Generated)?;
-        let mut job = self.copied_job(&copy, &request.start())?;
+        let mut job = self.copied_job(&copy, &super::mix::start_of(request))?;
         job.env
             .extend(fake_environment::clock(&copy.side(), 0).map_err(preparing)?);
         let map = copy.side().join(MAP_FILE);

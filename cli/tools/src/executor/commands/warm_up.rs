@@ -4,9 +4,9 @@ use std::{sync::Arc, thread};
 
 use aiex_project::{Lock, WorkspacePath};
 use aiex_sandbox::Tier;
-use aiex_verify::{is_compiled, project_vm::Verb};
+use aiex_verify::{COMPILE_LIMIT, MixRequest, is_compiled, project_vm::Verb};
 
-use super::{super::Executor, mix::MixRequest, verification::COMPILE_LIMIT};
+use super::super::Executor;
 use crate::{ToolOutcome, access_log::AccessLog, error::Result};
 
 impl Executor {
@@ -19,8 +19,10 @@ impl Executor {
             .filter(|it| it.decision == "allowed" && ["create", "write"].contains(&&*it.operation));
         let sources = files
             .filter(|it| is_compiled(&it.path) && !it.path.split('/').any(|name| name == "deps"));
-        let mut projects =
-            sources.filter_map(|it| self.mix_project(&WorkspacePath::parse(&it.path).ok()?));
+        let mut projects = sources.filter_map(|it| {
+            self.mix_projects()
+                .nearest(&WorkspacePath::parse(&it.path).ok()?)
+        });
         let can = self.warms_up && self.has_elixir() && self.sandbox().tier() != Tier::None;
         let Some(project) = (can && !self.has_vm()).then(|| projects.next()).flatten() else {
             return;
@@ -34,7 +36,10 @@ impl Executor {
             Lock::wait_unless(&silent.build_lock("test"), &silent.cancellation)
                 .map_err(crate::Error::from)
                 .and_then(|_build| {
-                    silent.prepare_vm(&silent.owner(&project), &mut AccessLog::default())
+                    silent.prepare_vm(
+                        &silent.mix_projects().owner_of(&project),
+                        &mut AccessLog::default(),
+                    )
                 })
         };
         if thread::Builder::new()

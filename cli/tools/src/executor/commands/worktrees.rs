@@ -51,7 +51,10 @@ impl Worktrees<'_> {
 
     pub(super) fn main_project(&self, project: &WorkspacePath) -> Option<PathBuf> {
         let main = self.tools.config.policy.repository.as_ref()?;
-        Some(main.project_root.join(self.tools.owner(project).as_str()))
+        Some(
+            main.project_root
+                .join(self.tools.mix_projects().owner_of(project).as_str()),
+        )
     }
 
     /// Copies `deps`, if there is none here and the lock is equal.
@@ -60,7 +63,7 @@ impl Worktrees<'_> {
             .tools
             .config
             .project_root
-            .join(self.tools.owner(project).as_str());
+            .join(self.tools.mix_projects().owner_of(project).as_str());
         let is_missing = here.join("deps").symlink_metadata().is_err()
             && self.tools.chosen_dependencies(project).is_none();
         let Some(main) = self
@@ -130,7 +133,13 @@ impl Worktrees<'_> {
             .tools
             .workspace
             .project()
-            .read_text(&self.tools.owner(project).child("mix.lock"))
+            .read_text(
+                &self
+                    .tools
+                    .mix_projects()
+                    .owner_of(project)
+                    .child("mix.lock"),
+            )
             .ok()?;
         (here.hash == there.hash).then_some(main)
     }

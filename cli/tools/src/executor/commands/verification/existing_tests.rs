@@ -5,17 +5,12 @@ use std::{collections::BTreeMap, time::Duration};
 use aiex_project::{Lock, WorkspacePath};
 use aiex_sandbox::output_sanitizing::clip;
 use aiex_tool_calls::RunTests;
-use aiex_verify::{obstacles, project_vm::VmStatus, suite_request::SuiteRequest, tally::labels};
-
-use super::{
-    super::{
-        super::Executor,
-        mix::{MixAnswer, MixRequest},
-    },
-    affected_tests::tally,
-    red_tests::listed,
-    reruns::mix_request,
+use aiex_verify::{
+    MixAnswer, MixRequest, failure_report::listed, obstacles, project_vm::VmStatus,
+    suite_request::SuiteRequest, tally::labels,
 };
+
+use super::super::super::Executor;
 use crate::{
     ToolStatus, Verdict,
     access_log::AccessLog,
@@ -79,7 +74,7 @@ impl Executor {
                 )
             });
             let answer = answer?;
-            let ran = tally(&answer);
+            let ran = answer.tally();
             told.extend(answer.finished.timed_out.then(|| answer.finished.end()));
             told.extend(blocked.map(|it| format!("{}; {}", it.obstacle.cause, it.obstacle.remedy)));
             told.push(if ran.0.is_empty() {
@@ -88,10 +83,12 @@ impl Executor {
                 ran.summary()
             });
             told.extend(listed("failing", &labels(&ran.failures())));
-            told.extend(listed(
-                "repaired",
-                &self.note_run(project, &ran, &Default::default()),
-            ));
+            if let Some(record) = self.session_record() {
+                told.extend(listed(
+                    "repaired",
+                    &record.note_run(project, &ran, &Default::default()),
+                ));
+            }
             told.push(shown(&answer.finished.combined(), answer.status));
             if answer.status != VmStatus::Ok || ran.passed() == 0 {
                 self.memory().verified = Default::default();
@@ -111,7 +108,7 @@ impl Executor {
         limit: Duration,
     ) -> MixRequest<'r> {
         let partition = self.config.variables.get("MIX_TEST_PARTITION").cloned();
-        mix_request(
+        MixRequest::suite(
             project,
             &SuiteRequest {
                 arguments,
@@ -157,9 +154,12 @@ impl Executor {
             self.rules
                 .check_read(&self.config.project_root.join(path.as_str()))?;
             self.workspace.project().kind(&path)?;
-            let project = self.mix_project(&path).ok_or_else(|| Error::NoMixProject {
-                path: path.to_string(),
-            })?;
+            let project =
+                self.mix_projects()
+                    .nearest(&path)
+                    .ok_or_else(|| Error::NoMixProject {
+                        path: path.to_string(),
+                    })?;
             let inner = (path != project).then(|| path.relative_to(&project).to_owned() + lines);
             if inner.as_ref().is_some_and(|it| it.starts_with('-'))
                 || !lines.bytes().all(|it| it == b':' || it.is_ascii_digit())

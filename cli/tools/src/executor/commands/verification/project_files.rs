@@ -1,15 +1,15 @@
 //! What verdicts read of a project without running it: hashes, texts and test maps.
 
-use std::fs;
+use std::{fs, path::Path};
 
-use aiex_project::{Root, WalkFilter, WorkspacePath, listing::names, walk};
+use aiex_project::{Root, WalkFilter, WorkspacePath, digest::parts_hash, listing::names, walk};
 use aiex_verify::{
     inputs::{FileHashes, hash},
     test_map::TestMap,
 };
 
 use super::super::super::Executor;
-use crate::{BaseTree, TEST_MAPS};
+use crate::{BaseTree, TEST_MAPS, build_seed::source_files};
 
 impl Executor {
     /// Of the files that project code sees; none in a project that is too large to know, where nothing is recorded then.
@@ -58,13 +58,6 @@ impl Executor {
         files
     }
 
-    pub(in crate::executor) fn text_or_empty(&self, path: &str) -> String {
-        WorkspacePath::parse(path)
-            .and_then(|it| self.workspace.project().read_text(&it))
-            .map(|it| it.content)
-            .unwrap_or_default()
-    }
-
     /// The maps of all Mix projects here.
     pub fn test_maps(&self) -> Vec<TestMap> {
         let directory = self.config.state_dir.join(TEST_MAPS);
@@ -74,4 +67,31 @@ impl Executor {
             .map(|it| TestMap::from_bytes(&it))
             .collect()
     }
+}
+
+/// Hashes the content of a directory of dependencies. It is read again only if the build's note about it has changed.
+pub(super) fn hash_of_dependencies(directory: &Path, build: &Path) -> String {
+    let note = fs::read_to_string(build.with_extension("json")).unwrap_or_default();
+    let key = parts_hash(&[&note]);
+
+    let kept = build.with_extension("hash");
+    if let Some(hash) = fs::read_to_string(&kept)
+        .unwrap_or_default()
+        .strip_prefix(&key)
+    {
+        return hash.to_owned();
+    }
+
+    let paths = names(directory)
+        .into_iter()
+        .flat_map(|name| source_files(&directory.join(name)));
+    let paths = paths.filter(|path| path.symlink_metadata().is_ok_and(|status| status.is_file()));
+    let mut hasher = blake3::Hasher::new();
+    for file in paths.flat_map(fs::File::open) {
+        hasher.update_reader(file).ok();
+    }
+
+    let hash = hasher.finalize().to_string();
+    fs::write(kept, key + &hash).ok();
+    hash
 }

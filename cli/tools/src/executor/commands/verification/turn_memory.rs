@@ -5,25 +5,15 @@ use std::{
     sync::{MutexGuard, PoisonError},
 };
 
-use aiex_project::WorkspacePath;
-use aiex_verify::blame::SuiteRun;
-
 use super::super::super::{
     Executor, built_directories::BuiltDirectories, session_record::SessionRecord,
 };
 
 #[derive(Debug, Default)]
 pub(in crate::executor) struct TurnMemory {
-    /// Runs in trees of a base, each under a hash of that tree and of all else that it ran with.
-    pub(super) base_runs: BTreeMap<String, SuiteRun>,
-    /// Under `--watch`: failures that the base was seen to have.
-    pub(super) old_failures: Vec<aiex_verify::tally::TalliedTest>,
-    /// The hash of that base.
-    pub(super) watched_base: u64,
     /// A worker's base, with its store.
     pub(in crate::executor) sent_tree:
         Option<(aiex_checkpoints::Config, aiex_checkpoints::ObjectId)>,
-    pub(in crate::executor) guest: Option<super::super::guest_work::GuestCall>,
     pub(in crate::executor) session: Option<SessionRecord>,
     pub(in crate::executor) is_free_request: bool,
     /// True in a turn that restores the files of an earlier turn.
@@ -43,22 +33,24 @@ pub(in crate::executor) struct TurnMemory {
     /// Files that the model was given; rules among them are not given again.
     pub(in crate::executor) shown_rules: BTreeSet<String>,
     pub(in crate::executor) verified: super::verified_bytes::VerifiedBytes,
-    /// Projects whose formatter does not load in the `test` environment.
-    pub(super) formats_in_dev: BTreeSet<WorkspacePath>,
-    /// Projects whose dependencies were never fetched, such as the examples of a library.
-    pub(super) not_set_up: BTreeSet<WorkspacePath>,
-}
-
-impl TurnMemory {
-    /// Before a command, which may change a database or an ignored file.
-    pub(in crate::executor) fn forget_runs(&mut self) {
-        self.verified = Default::default();
-        self.base_runs.clear();
-        self.has_private_history.take_if(|has| !*has);
-    }
 }
 
 impl Executor {
+    /// Forgets which tests have passed or failed. A command may change a database or an ignored file that they depend on.
+    pub(in crate::executor) fn forget_runs(&self) {
+        let mut memory = self.memory();
+        memory.verified = Default::default();
+        memory
+            .has_private_history
+            .take_if(|has_history| !*has_history);
+
+        let mut of_verdicts = self
+            .verdict_memory
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        of_verdicts.forget_runs();
+    }
+
     pub(in crate::executor) fn memory(&self) -> MutexGuard<'_, TurnMemory> {
         self.memory.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use aiex_project::{WalkFilter, WorkspacePath, listing::signature, walk};
 use aiex_verify::{blame::SuiteRun, project_vm::VmStatus};
 
-use super::{super::super::Executor, affected_tests::FinishedRun};
+use super::super::super::Executor;
 use crate::Verdict;
 
 /// Each with the signature that the tree had when it began. A command forgets them: it may have changed a database.
@@ -29,13 +29,13 @@ impl VerifiedBytes {
         &mut self,
         tree: Option<String>,
         project: &WorkspacePath,
-        finished: &FinishedRun,
+        answer: &aiex_verify::MixAnswer,
     ) {
-        let has_passed = finished.run.status == VmStatus::Ok;
+        let has_passed = answer.status == VmStatus::Ok;
         self.last_run = tree.filter(|_| has_passed).map(|tree| PassedRun {
             tree,
             project: project.clone(),
-            run: finished.run.clone(),
+            run: answer.suite_run(),
         });
     }
 
@@ -103,10 +103,5 @@ impl Executor {
         let (tree, paths, verdict) = self.memory().verified.verdict.clone()?;
         (files.iter().all(|file| paths.contains(file)) && self.tree_signature()? == tree)
             .then_some(verdict)
-    }
-
-    pub(super) fn has_suite_passed(&self) -> bool {
-        let passed = self.memory().verified.suite.clone();
-        passed.is_some() && passed == self.tree_signature()
     }
 }

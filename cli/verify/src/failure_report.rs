@@ -1,20 +1,15 @@
-//! Keeps track of a session's failing tests, and tells of them: a common error, the names, then the details.
+//! Describes failing tests to people and models: first their common error, then their names, and then the details.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    path::Path,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use aiex_contract::TestStandings;
-use aiex_project::WorkspacePath;
 use aiex_sandbox::output_sanitizing::clip;
-use aiex_verify::tally::{TalliedTest, Tally};
 
-use super::super::super::Executor;
+use crate::tally::{TalliedTest, Tally};
 
-/// Names in one list; more are counted.
-pub(super) const NAMES_MAX: usize = 150;
-/// From so many failures on, their one error is told before the names.
+/// One list has at most this many names. The others are counted.
+pub(crate) const NAMES_MAX: usize = 150;
+/// If at least this many tests fail with the same error, that error is shown before their names.
 const SAME_ERRORS_MIN: usize = 10;
 const ERROR_BYTES_MAX: usize = 500;
 const DETAILS_BYTES_MAX: usize = 8_000;
@@ -22,63 +17,20 @@ const PRINTED_LINES_MAX: usize = 20;
 const PRINTED_BYTES_MAX: usize = 2_000;
 const SUITE_BEGINS: &str = "Running ExUnit with seed";
 
-impl Executor {
-    /// True for a test file that the request names, by its path or the end of that.
-    pub(super) fn is_named_in_request(&self, file: &WorkspacePath) -> bool {
-        let file = self.config.project_root.join(file.as_str());
-        self.memory()
-            .named_tests
-            .iter()
-            .any(|it| file.ends_with(Path::new(it)))
-    }
-
-    /// Notes a run, whose `counted` failures failed a verdict. Gives the tests that were seen failing and pass now.
-    pub(super) fn note_run(
-        &self,
-        project: &WorkspacePath,
-        ran: &Tally,
-        counted: &TestStandings,
-    ) -> Vec<String> {
-        let Some(record) = self.session_record() else {
-            return Vec::new();
-        };
-        let (mut red, mut repaired) = (record.red_tests(), Vec::new());
-        let counted = BTreeSet::from_iter(counted.counted());
-        for test in ran.0.iter().filter(|it| it.has_passed() || it.has_failed()) {
-            let file = red
-                .entry(
-                    project
-                        .child(test.id.file.as_deref().unwrap_or_default())
-                        .to_string(),
-                )
-                .or_default();
-            let name = test.unique_name();
-            let was_red = file.names.extract_if(.., |it| *it == name).count() > 0;
-            if test.has_failed() {
-                file.names.push(name);
-                file.counts |= counted.contains(&test.label());
-            } else if was_red {
-                repaired.push(test.label());
-            }
-        }
-        red.retain(|_, file| !file.names.is_empty());
-        record.keep_red_tests(&red);
-        repaired
-    }
-}
-
-/// Nothing for no names.
-pub(super) fn listed(heading: &str, names: &[String]) -> Option<String> {
+/// Lists names below a heading. Returns `None` if there are no names.
+pub fn listed(heading: &str, names: &[String]) -> Option<String> {
     let more = (names.len() > NAMES_MAX).then(|| format!("and {} more", names.len() - NAMES_MAX));
     let lines = names
         .iter()
         .take(NAMES_MAX)
         .chain(&more)
-        .map(|it| format!("\n  {it}"));
+        .map(|name| format!("\n  {name}"));
+
     (!names.is_empty()).then(|| format!("{heading} ({}):{}", names.len(), String::from_iter(lines)))
 }
 
-pub(super) fn names(tests: &TestStandings) -> impl Iterator<Item = String> {
+/// Lists the tests of each standing below its own heading.
+pub(crate) fn names(tests: &TestStandings) -> impl Iterator<Item = String> {
     [
         ("newly failing", &tests.newly_failing),
         ("new and failing", &tests.new_and_failing),
@@ -93,13 +45,14 @@ pub(super) fn names(tests: &TestStandings) -> impl Iterator<Item = String> {
     .filter_map(|(heading, names)| listed(heading, names))
 }
 
-/// The exception that most of the failures that count have, if many have it.
-pub(super) fn common_error(ran: &Tally, tests: &TestStandings) -> Option<String> {
+/// Names the most frequent exception among the failures that count, if many of them have it.
+pub(crate) fn common_error(ran: &Tally, tests: &TestStandings) -> Option<String> {
     let counted = BTreeSet::from_iter(tests.counted());
     let failures = ran
         .0
         .iter()
         .filter(|test| test.has_failed() && counted.contains(&test.label()));
+
     let mut errors: BTreeMap<&str, usize> = BTreeMap::new();
     for message in failures.filter_map(|test| test.message.as_deref()) {
         let mut lines = message.lines().map(str::trim);
@@ -107,22 +60,27 @@ pub(super) fn common_error(ran: &Tally, tests: &TestStandings) -> Option<String>
             *errors.entry(error).or_default() += 1;
         }
     }
+
     let (error, count) = errors.into_iter().max_by_key(|(_, count)| *count)?;
     (count >= SAME_ERRORS_MIN)
         .then(|| clip(format!("{count} tests fail with {error}"), ERROR_BYTES_MAX))
 }
 
-/// Of the failures that count. Warnings and logs come before the first one.
-pub(super) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> String {
+/// Returns ExUnit's messages for the failures that count, without the warnings and logs that come before them.
+pub(crate) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> String {
     let failures = ran.failures();
-    let is_one_file = failures.iter().all(|it| it.id.file == failures[0].id.file);
+    let is_one_file = failures
+        .iter()
+        .all(|test| test.id.file == failures[0].id.file);
+
+    // ExUnit's own output is best, unless it has old failures in it or is about several files.
     let text = if tests.failing_before.is_empty() && is_one_file && output.contains("\n  1) ")
         || failures.is_empty()
         || failures.iter().any(TalliedTest::is_in_failed_module)
     {
         let begins = ["\n  1) ", "\n  0) "]
             .iter()
-            .filter_map(|it| output.find(it))
+            .filter_map(|number| output.find(number))
             .min();
         let rest = &output[begins.or_else(|| output.rfind(SUITE_BEGINS)).unwrap_or(0)..];
         let rest = rest
@@ -135,7 +93,7 @@ pub(super) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> Strin
         let counted = tests.counted().take(NAMES_MAX).filter_map(|label| {
             failures
                 .iter()
-                .find(|it| it.label() == *label)?
+                .find(|test| test.label() == *label)?
                 .message
                 .as_deref()
         });
@@ -144,7 +102,7 @@ pub(super) fn details(ran: &Tally, tests: &TestStandings, output: &str) -> Strin
     clip(text, DETAILS_BYTES_MAX)
 }
 
-/// Each message was formatted alone, as the first failure.
+/// Numbers the messages. Each of them was formatted by itself, and so has the number 1.
 fn numbered<'m>(messages: impl Iterator<Item = &'m str>) -> String {
     let with_number = |(message, number): (&str, usize)| match message.strip_prefix("  1) ") {
         Some(rest) => format!("{number:3}) {rest}"),
@@ -153,7 +111,7 @@ fn numbered<'m>(messages: impl Iterator<Item = &'m str>) -> String {
     Vec::from_iter(messages.zip(1..).map(with_number)).join("\n")
 }
 
-/// Without the lines that have only the dots of passing tests, and with no two empty lines in a row.
+/// Removes the lines that have only the dots of passing tests, and repeated empty lines.
 fn without_progress(output: &str) -> String {
     let mut lines = Vec::from_iter(output.lines().map(|line| {
         if line.trim_matches('.').is_empty() {
@@ -166,8 +124,8 @@ fn without_progress(output: &str) -> String {
     lines.join("\n").trim_matches('\n').to_owned()
 }
 
-/// The last lines before the first failure, such as those of `IO.inspect`.
-pub(super) fn printed(output: &str) -> Option<String> {
+/// Returns the last lines before the first failure, such as those of `IO.inspect`.
+pub(crate) fn printed(output: &str) -> Option<String> {
     let (before, _) = output.split_once("\n  1) ")?;
     let lines = before
         .lines()
@@ -176,8 +134,10 @@ pub(super) fn printed(output: &str) -> Option<String> {
     let lines = lines
         .map(|line| line.trim_start_matches('.'))
         .filter(|line| !line.is_empty() && !line.starts_with("Excluding tags: "));
+
     let mut lines = Vec::from_iter(lines.take(PRINTED_LINES_MAX));
     lines.reverse();
+
     let text = clip(lines.join("\n"), PRINTED_BYTES_MAX);
     (!text.is_empty()).then(|| format!("printed before the first failure:\n{text}"))
 }
