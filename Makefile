@@ -72,7 +72,7 @@ check-platforms: ## type-check both programs for macOS and for Linux on arm64
 check: ## all formatters, linters and type checkers, and that every test is run; changes no file
 	@tests/suite check
 	cargo fmt --all --check
-	shellcheck $$(grep -ls '^#!.*sh$$' packaging/* tests/{kubernetes,coverage,installers}/*) tests/{setup,suite,timed,platforms,installed_programs} \
+	shellcheck $$(grep -ls '^#!.*sh$$' packaging/* tests/{kubernetes,coverage,installers}/*) tests/{setup,suite,vm,timed,platforms,installed_programs} \
 		cli/tools/src/executor/commands/*.sh packaging/ci/{comment,follow-up} tests/console/with_clock node/console/assets/renew .ci/run
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
 	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs tests/session/editors/hosted.mjs
@@ -84,8 +84,9 @@ check: ## all formatters, linters and type checkers, and that every test is run;
 	$(KUBE) mypy --strict --cache-dir $(AIEX_CACHE)/mypy tests/app
 	$(DENY) cargo deny --locked check licenses bans sources
 	tests/supply_chain/advisories --form-only
-	mix format --check-formatted packaging/*.exs tests/app/*.exs cli/tools/src/executor/commands/*.exs tests/bench/src/radar/*.exs tests/bench/src/verdict/*.exs cli/verify/src/project_vm/*.exs 'tests/session/{database,migrations}_project/**/*.{ex,exs}' \
+	mix format --check-formatted packaging/*.exs tests/app/*.exs cli/tools/src/executor/commands/*.exs tests/bench/src/radar/*.exs tests/bench/src/verdict/*.exs 'tests/session/{database,migrations}_project/**/*.{ex,exs}' \
 		node/analysis/testing/src/{test_gen/scenarios/*,measurement/{diagnostics,sandboxes}}.exs node/analysis/tests/suite/mix/stored/*.ex
+	tests/vm check
 
 fix: ## apply formatting and the lints' own fixes; render k8s/
 	@tests/setup chart

@@ -1,4 +1,4 @@
-# What takes too long for every push: the long tests, the comparison with the last release, and the Containerfiles.
+# What takes too long for every push: the long tests, the comparison with the last release, Elixir's main branch, and the Containerfiles.
 name: Nightly
 
 on:
@@ -29,6 +29,23 @@ jobs:
       - uses: ./.github/actions/prepare-runner
 
       - run: make ${{ matrix.target }}
+
+  # The code in the user's VM relies on private parts of Elixir. This shows a change of them before it is released.
+  elixir-main:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    container: erlang:28
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+
+      - name: Build Elixir's main branch
+        run: |
+          git clone --depth 1 https://github.com/elixir-lang/elixir /opt/elixir
+          make -C /opt/elixir
+
+      - run: PATH="/opt/elixir/bin:$PATH" tests/vm test
 
   # On the real base images, which `make test-images` replaces with a stand-in.
   images:

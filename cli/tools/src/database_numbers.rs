@@ -20,7 +20,7 @@ use crate::error::{Error, Result};
 
 const FIRST: u32 = 1_000;
 const COUNT: u32 = 9_000;
-/// `project_vm/outdated_databases.exs` knows this length.
+/// `Aiex.OutdatedDatabases` knows this length.
 const RANDOM_DIGITS: u32 = 12;
 const SECRET_FILE: &str = "secret";
 const MACHINE_ID_FILE: &str = "/etc/machine-id";

@@ -6,7 +6,7 @@ use aiex_sandbox::output_sanitizing::{clip, floor_boundary, without_controls};
 use aiex_tool_calls::{RunStatus, TestReport, TestResult, TestRun};
 use serde::Deserialize;
 
-/// The ExUnit formatter that a run loads beside the project, `project_vm/result_lines.exs`.
+/// The ExUnit formatter that a run loads beside the project, `Aiex.ResultLines`.
 pub(crate) const FORMATTER_MODULE: &str = "Aiex.ResultLines";
 /// Tests in one report; more make it incomplete, and it says so.
 pub(crate) const TESTS_MAX: usize = 400;

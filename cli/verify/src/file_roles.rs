@@ -55,7 +55,7 @@ impl FileRoles {
         Ok(roles)
     }
 
-    /// Reads the lines of `project_vm/roles.exs`, whose paths are relative to `project`.
+    /// Reads the lines of `Aiex.Roles`, whose paths are relative to `project`.
     fn read(project: &WorkspacePath, lines: &str) -> Self {
         let mut roles = Self::default();
 

@@ -1,4 +1,4 @@
-//! Which compiled test files are still what compiling would give. `project_vm/kept_tests.exs` has their code.
+//! Which compiled test files are still what compiling would give. `Aiex.KeptTests` has their code.
 
 use std::collections::{BTreeMap, BTreeSet};
 

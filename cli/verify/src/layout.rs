@@ -1,4 +1,4 @@
-//! What Mix says that a project consists of: the lines of `project_vm/layout.exs`.
+//! What Mix says that a project consists of: the lines of `Aiex.Layout`.
 
 use std::{collections::BTreeSet, path::Path};
 

@@ -153,7 +153,7 @@ impl Blocked {
     }
 }
 
-/// Explains a failed run by the lines of `project_vm/needs.exs` and by its output; `None` when nothing was amiss.
+/// Explains a failed run by the lines of `Aiex.Needs` and by its output; `None` when nothing was amiss.
 pub fn explain(needs: &str, output: &str, machine: &dyn HostMachine) -> Option<Blocked> {
     let lines: BTreeSet<&str> = needs.lines().collect();
     let mut found: Vec<Blocked> = Vec::new();

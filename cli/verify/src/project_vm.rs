@@ -1,58 +1,20 @@
 //! The language of the VM that formats, compiles and tests a project: its scripts, requests and statuses. Runs nothing.
 //!
-//! `project_vm/server.exs` describes the other side.
+//! The other side is the Mix project in `vm/`; see `Mix.Tasks.Aiex.Serve`.
 
 /// Evaluated before Mix starts; loads [`SCRIPT`].
-pub const BOOT: &str = include_str!("project_vm/boot.exs");
+pub const BOOT: &str = include_str!("../vm/scripts/boot.exs");
 
-/// How `project_vm/test_database.exs` ends a run. The verdict names the cause and what to do about it.
+/// How `Aiex.TestDatabase` ends a run. The verdict names the cause and what to do about it.
 pub const NO_DATABASE: &str = "** (Mix) No database server of the project can be reached";
 
-/// Needs nothing but what ships with Elixir 1.14 and later.
-pub const SCRIPT: &str = concat!(
-    include_str!("project_vm/claim.exs"),
-    include_str!("project_vm/result_lines.exs"),
-    include_str!("project_vm/old_names.exs"),
-    include_str!("project_vm/checkup.exs"),
-    include_str!("project_vm/compile.exs"),
-    include_str!("project_vm/format.exs"),
-    include_str!("project_vm/manifest.exs"),
-    include_str!("project_vm/evaluation.exs"),
-    include_str!("project_vm/evaluation_text.exs"),
-    include_str!("project_vm/scratch_database.exs"),
-    include_str!("project_vm/made_up_rows.exs"),
-    include_str!("project_vm/migration_observer.exs"),
-    include_str!("project_vm/migrations.exs"),
-    include_str!("project_vm/needs.exs"),
-    include_str!("project_vm/kept_state.exs"),
-    include_str!("project_vm/layout.exs"),
-    include_str!("project_vm/setting_files.exs"),
-    include_str!("project_vm/library_calls.exs"),
-    include_str!("project_vm/call_counters.exs"),
-    include_str!("project_vm/compile_time.exs"),
-    include_str!("project_vm/coverage.exs"),
-    include_str!("project_vm/edited_files.exs"),
-    include_str!("project_vm/hooks.exs"),
-    include_str!("project_vm/interface.exs"),
-    include_str!("project_vm/kept_tests.exs"),
-    include_str!("project_vm/lookups.exs"),
-    include_str!("project_vm/outdated_databases.exs"),
-    include_str!("project_vm/process_owners.exs"),
-    include_str!("project_vm/recorder.exs"),
-    include_str!("project_vm/roles.exs"),
-    include_str!("project_vm/suite.exs"),
-    include_str!("project_vm/suite_files.exs"),
-    include_str!("project_vm/server.exs"),
-    include_str!("project_vm/stale_sources.exs"),
-    include_str!("project_vm/test_database.exs"),
-    include_str!("project_vm/test_run.exs"),
-    include_str!("project_vm/vm_state.exs"),
-);
+/// All modules of `vm/lib`, which `build.rs` has joined. They need nothing but what ships with Elixir 1.14 and later.
+pub const SCRIPT: &str = include_str!(concat!(env!("OUT_DIR"), "/vm.exs"));
 
 /// Prints the documentation of a module that ships with Elixir or Erlang.
-pub const INSTALLED_DOCS: &str = include_str!("project_vm/installed_docs.exs");
+pub const INSTALLED_DOCS: &str = include_str!("../vm/scripts/installed_docs.exs");
 /// Drops the test databases of a worker.
-pub const DROP_DATABASES: &str = include_str!("project_vm/drop_databases.exs");
+pub const DROP_DATABASES: &str = include_str!("../vm/scripts/drop_databases.exs");
 /// Begins the lines in which [`Verb::Suite`] says how far it is.
 pub const PROGRESS: &str = "test file ";
 

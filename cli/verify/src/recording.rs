@@ -1,4 +1,4 @@
-//! From what a VM saw while a test file ran (`project_vm/recorder.exs`) to the inputs of that file.
+//! From what a VM saw while a test file ran (`Aiex.Recorder`) to the inputs of that file.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
@@ -396,7 +396,7 @@ fn stores(function: &CompiledFunction) -> bool {
         })
 }
 
-/// Where a call keeps a value from one test file to the next, as `project_vm/kept_state.exs` names it.
+/// Where a call keeps a value from one test file to the next, as `Aiex.KeptState` names it.
 fn store_of(call: &CompiledCall) -> Option<&'static str> {
     match call.module.as_deref()?.split('.').next()? {
         ":persistent_term" => Some(":persistent_term"),

@@ -1,4 +1,4 @@
-//! What became of the test files of one `mix test`: the lines of `project_vm/suite_files.exs`.
+//! What became of the test files of one `mix test`: the lines of `Aiex.SuiteFiles`.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! One `mix test`, as `project_vm/suite.exs` is asked for it.
+//! One `mix test`, as `Aiex.Suite` is asked for it.
 
 use std::time::Duration;
 

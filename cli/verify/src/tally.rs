@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use crate::test_id::TestId;
 
-/// One line of `project_vm/result_lines.exs`. Lines with other events say nothing about a result.
+/// One line of `Aiex.ResultLines`. Lines with other events say nothing about a result.
 #[derive(Deserialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
 enum ResultLine {

@@ -34,7 +34,7 @@ const RAISES: [&str; 19] = [
     "the following pattern will never match",
     "the following pattern is incompatible ",
     "no route path for ",
-    // of `project_vm/compile.exs`
+    // of `Aiex.Compile`
     "does not compile: ",
 ];
 

@@ -9,7 +9,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 const SCRIPT: &str = include_str!("vm.exs");
 /// The questions that Aiex itself asks of compiled modules.
-const CLAIM: &str = include_str!("../../../cli/verify/src/project_vm/claim.exs");
+const CLAIM: &str = include_str!("../../../cli/verify/vm/lib/aiex/claim.ex");
 /// Stand-ins for what programs depend on.
 const LIBRARIES: [(&str, &str); 4] = [
     ("ecto.ex", include_str!("libraries/ecto.ex")),

@@ -1,4 +1,4 @@
-//! The events of `project_vm/migration_observer.exs`.
+//! The events of `Aiex.MigrationObserver`.
 
 use std::collections::BTreeMap;
 

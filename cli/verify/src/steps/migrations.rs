@@ -263,7 +263,7 @@ fn not_rehearsed(why: &str) -> Blocked {
     )
 }
 
-/// Returns the request's fields as `project_vm/migrations.exs` reads them.
+/// Returns the request's fields as `Aiex.Migrations` reads them.
 fn request_fields(
     project: &WorkspacePath,
     wanted: &WantedMigrations,

@@ -86,7 +86,7 @@ impl Exchange {
         })
     }
 
-    /// The lines of `project_vm/needs.exs`.
+    /// The lines of `Aiex.Needs`.
     pub(super) fn needs(&self) -> String {
         self.text(NEEDS_FILE).unwrap_or_default()
     }

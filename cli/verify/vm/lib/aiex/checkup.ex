@@ -1,0 +1,89 @@
+defmodule Aiex.Checkup do
+  @moduledoc """
+  What `aiex doctor` asks of a project, without compiling it: a line each in `checkup`, with tabs.
+  """
+
+  def run(results) do
+    say = &File.write!(Path.join(results, "checkup"), Enum.join(&1, "\t") <> "\n", [:append])
+    wanted = Mix.Project.config()[:elixir]
+
+    if wanted && !Version.match?(System.version(), wanted),
+      do:
+        raise(Mix.ElixirVersionError,
+          target: Mix.Project.config()[:app],
+          expected: wanted,
+          actual: System.version()
+        )
+
+    Mix.Task.run("loadpaths", ["--no-deps-check"])
+
+    for dep <- Enum.map(Mix.Dep.cached(), &Mix.Dep.check_lock/1) do
+      cond do
+        Mix.Dep.ok?(dep) or (Mix.Dep.compilable?(dep) and !dep.scm.fetchable?()) ->
+          say.(["built", dep.app])
+
+        Mix.Dep.compilable?(dep) ->
+          say.(["unbuilt", dep.app])
+
+        true ->
+          say.([
+            "unusable",
+            dep.app,
+            dep |> Mix.Dep.format_status() |> String.replace(~r/\s+/, " ")
+          ])
+      end
+    end
+
+    runtime = Mix.Project.config()[:config_path] |> Path.dirname() |> Path.join("runtime.exs")
+    if File.exists?(runtime), do: Mix.Tasks.Loadconfig.load_runtime(runtime)
+
+    for [app, repos] <- :ets.match(:ac_tab, {{:env, :"$1", :ecto_repos}, :"$2"}),
+        repo <- repos,
+        {host, port} <- [address(repo, Application.get_env(app, repo, []))],
+        do: say.(["database", host, port, refusal(repo, host, port)])
+
+    :ok
+  end
+
+  # Empty also where it cannot be tried: without a compiled repo, or a server that answers.
+  defp refusal(repo, host, port) do
+    with true <- Code.ensure_loaded?(repo) and function_exported?(repo, :__adapter__, 0),
+         {:ok, socket} <- :gen_tcp.connect(to_charlist(host), String.to_integer(port), [], 2000),
+         :ok <- :gen_tcp.close(socket),
+         {:ok, _} <- Application.ensure_all_started(:ecto_sql),
+         {:error, reason} <- repo.__adapter__().storage_status(repo.config()) do
+      text = if is_exception(reason), do: Exception.message(reason), else: "#{inspect(reason)}"
+      # Ecto only says "killed" of a wrong password
+      why = if text =~ "killed", do: "", else: ": " <> String.replace(text, ~r/\s+/, " ")
+      "#{inspect(repo)} cannot log in at #{host}:#{port}#{why}"
+    else
+      _ -> ""
+    end
+  end
+
+  defp address(repo, config) do
+    url = URI.parse(config[:url] || "")
+
+    config =
+      Keyword.merge(config, Enum.filter([hostname: url.host, port: url.port], &elem(&1, 1)))
+
+    Aiex.TestDatabase.address(adapter(repo), config)
+  end
+
+  # Of a repo that is not compiled yet, the driver tells.
+  defp adapter(repo) do
+    cond do
+      Code.ensure_loaded?(repo) and function_exported?(repo, :__adapter__, 0) ->
+        repo.__adapter__()
+
+      is_map_key(Mix.Project.deps_paths(), :postgrex) ->
+        Ecto.Adapters.Postgres
+
+      is_map_key(Mix.Project.deps_paths(), :myxql) ->
+        Ecto.Adapters.MyXQL
+
+      true ->
+        nil
+    end
+  end
+end

@@ -1,0 +1,186 @@
+defmodule Aiex.StaleSources do
+  @moduledoc """
+  Finds the changed sources that Mix would miss.
+
+  Mix compares sizes, and times in whole seconds. So it keeps the old code of a file that has the
+  same size and was changed within a second, or that got an older time.
+  """
+
+  @doc """
+  Has Mix compile the stale sources again. Returns the options that `mix compile` needs as well.
+  """
+  @spec mark() :: [String.t()]
+  def mark do
+    {file, since, settings} = last_check()
+    for {app, root} <- applications(), do: mark(app, root, since)
+    {digest, modified} = settings()
+    File.mkdir_p!(Path.dirname(file))
+    File.write!(file, :erlang.term_to_binary(digest))
+    if settings not in [nil, digest] and modified <= since, do: ["--force"], else: []
+  end
+
+  @doc """
+  Does the same for dependencies by path, which Mix compiles earlier, when it loads their paths.
+  """
+  @spec mark_local_dependencies() :: term()
+  def mark_local_dependencies do
+    {_file, since, _settings} = last_check()
+
+    for %{scm: Mix.SCM.Path, app: app, opts: opts} <- Mix.Dep.cached(),
+        !opts[:from_umbrella],
+        do: mark(app, opts[:dest], since)
+  end
+
+  @doc "Returns the sources whose text or external resources are not what Mix has compiled."
+  @spec changed([map()]) :: [map()]
+  def changed(sources) do
+    {_file, since, _settings} = last_check()
+    Enum.filter(sources, &stale?(&1, &1.root, since))
+  end
+
+  defp last_check do
+    file = Path.join(Mix.Project.build_path(), "aiex.checked.#{Mix.Project.config()[:app]}")
+
+    case Aiex.Manifest.read(file) do
+      {:ok, settings} -> {file, File.stat!(file, time: :posix).ctime, settings}
+      {:error, _} -> {file, 0, nil}
+    end
+  end
+
+  @doc """
+  Runs `compile`, and removes the empty files that it leaves. Mix touches the source of an
+  external resource that is gone, even if that source was deleted, too.
+  """
+  @spec keeping_deleted(fun()) :: term()
+  def keeping_deleted(compile) do
+    deleted =
+      for {app, root} <- applications(),
+          {:ok, manifest} <- [Aiex.Manifest.read(manifest(app))],
+          %{external: [_ | _], path: path} <- Aiex.Manifest.sources(manifest),
+          path = Path.expand(path, root),
+          not File.exists?(path),
+          do: path
+
+    try do
+      compile.()
+    after
+      for path <- deleted, File.read(path) == {:ok, ""}, do: File.rm(path)
+    end
+  end
+
+  @doc """
+  Says whether a dependency by path has changed. These are compiled only once in the life of a VM.
+  """
+  @spec check_local_dependencies() :: :ok | :outdated
+  def check_local_dependencies do
+    now =
+      for %{scm: Mix.SCM.Path, opts: opts} <- Mix.Dep.cached(),
+          !opts[:from_umbrella],
+          # Aiex itself watches the dependencies in `deps`.
+          Path.dirname(opts[:dest]) != Mix.Project.deps_path(),
+          pattern <- ["mix.exs", "{lib,src}/**/*.*"],
+          file <- Path.wildcard(Path.join(opts[:dest], pattern)),
+          do: {file, File.read(file) |> :erlang.phash2()}
+
+    if Process.put(__MODULE__, now) in [nil, now], do: :ok, else: :outdated
+  end
+
+  @doc """
+  Waits if needed, because Mix compares the manifests of an umbrella's applications in whole
+  seconds.
+  """
+  @spec await_next_second() :: term()
+  def await_next_second do
+    now = System.os_time(:millisecond)
+    recent? = fn {app, _root} -> Mix.Utils.last_modified(manifest(app)) >= div(now - 20, 1000) end
+
+    if Mix.Project.umbrella?() and Enum.any?(applications(), recent?),
+      do: Process.sleep(1020 - rem(now, 1000))
+  end
+
+  @doc """
+  Returns the project's applications and its dependencies by path, each with its directory.
+  """
+  @spec applications() :: [{atom(), Path.t()}]
+  def applications do
+    local =
+      for %{scm: Mix.SCM.Path, app: app, opts: opts} <- Mix.Dep.cached(), do: {app, opts[:dest]}
+
+    if Mix.Project.umbrella?(),
+      do: local,
+      else: [{Mix.Project.config()[:app], File.cwd!()} | local]
+  end
+
+  defp manifest(app),
+    do: Aiex.Manifest.path(Path.join([Mix.Project.build_path(), "lib", "#{app}"]))
+
+  defp mark(app, root, since) do
+    path = manifest(app)
+    unless File.exists?(path), do: remove_modules(app)
+
+    with {:ok, manifest} <- Aiex.Manifest.read(path),
+         [_ | _] = stale <-
+           for(it <- Aiex.Manifest.sources(manifest), stale?(it, root, since), do: it.path) do
+      %{mtime: compiled} = File.stat!(path, time: :posix)
+      File.write!(path, :erlang.term_to_binary(Aiex.Manifest.invalidate(manifest, stale)))
+      File.touch!(path, compiled)
+    end
+  end
+
+  # Without a manifest, as after a compile by another Elixir, Mix would compile against the old modules, and keep deleted ones.
+  defp remove_modules(app) do
+    ebin = Path.join([Mix.Project.build_path(), "lib", "#{app}", "ebin"])
+
+    # A link would lead into the sources of a dependency.
+    with {:ok, %{type: :directory}} <- File.lstat(ebin),
+         {:ok, names} <- File.ls(ebin),
+         do: for("Elixir." <> _ = name <- names, do: File.rm(Path.join(ebin, name)))
+  end
+
+  defp stale?(source, root, since) do
+    Enum.any?([{source.path, source.digest} | source.external], fn {path, digest} ->
+      path = Path.expand(path, root)
+
+      # We use the time of the last change of status, because no program can set it.
+      case :file.read_file_info(path, [:raw, time: :posix]) do
+        {:ok, info} ->
+          %{ctime: changed, type: type} = File.Stat.from_record(info)
+          type == :regular and changed >= since - 1 and differs?(path, digest, since)
+
+        {:error, _} ->
+          false
+      end
+    end)
+  end
+
+  # Elixir 1.14 keeps no digest of external resources.
+  defp differs?(_path, digest, since) when not is_binary(digest), do: since > 0
+
+  defp differs?(path, digest, _since) do
+    case {File.read(path), byte_size(digest)} do
+      {{:ok, text}, 16} -> :erlang.md5(text) != digest
+      {{:ok, text}, 32} -> :crypto.hash(:blake2s, text) != digest
+      {{:ok, text}, _} -> :crypto.hash(:blake2b, text) != digest
+      {{:error, _}, _} -> true
+    end
+  end
+
+  defp settings do
+    files =
+      Enum.filter(
+        [Mix.Project.project_file() | Mix.Project.config_files()],
+        &String.ends_with?(&1, ".exs")
+      )
+
+    read =
+      for {:file, path} <- Aiex.SettingFiles.all(),
+          path not in Enum.map(files, &Path.expand/1),
+          Path.basename(path) not in ~w(mix mix.exs mix.lock),
+          File.regular?(path),
+          uniq: true,
+          do: path
+
+    {(files ++ read) |> Enum.map(&File.read/1) |> :erlang.phash2(),
+     files |> Enum.map(&Mix.Utils.last_modified/1) |> Enum.max()}
+  end
+end

@@ -1,0 +1,61 @@
+defmodule Aiex.TestRun do
+  @moduledoc "Runs `mix test` with the project's aliases, as often as it is asked in one VM."
+
+  @options ~w(--formatter Aiex.ResultLines --formatter ExUnit.CLIFormatter)
+  @tasks ~w(test app.start app.config)
+
+  # Without files all tests run. Each one's result goes to `tests`.
+  def run(files, results) do
+    prepare(results)
+    in_process(fn -> test(files) end)
+  end
+
+  def prepare(results) do
+    Aiex.VmState.remember()
+    System.put_env("AIEX_PROJECT", File.cwd!())
+    System.put_env("AIEX_RESULTS", Path.join(results, "tests"))
+    Enum.each(@tasks, &Mix.Task.reenable/1)
+
+    # not an option, which would overrule the project's own seed
+    for seed <- Process.delete(:seeds) || [],
+        Application.get_env(:ex_unit, :seed) == nil,
+        do: Application.put_env(:ex_unit, :seed, seed, persistent: true)
+  end
+
+  def in_process(work) do
+    server = self()
+
+    # what `test_helper.exs` starts is linked to this process, which lives until the state is restored
+    {runner, monitor} =
+      spawn_monitor(fn ->
+        send(server, {self(), Mix.Tasks.Aiex.Serve.attempt(work, :failed)})
+        :timer.sleep(:infinity)
+      end)
+
+    receive do
+      {^runner, status} ->
+        Process.demonitor(monitor, [:flush])
+        status
+
+      {:DOWN, ^monitor, _, _, reason} ->
+        IO.puts(:stderr, Exception.format({:EXIT, runner}, reason))
+        :failed
+    end
+  end
+
+  defp test(files) do
+    Mix.Task.run("test", [
+      "--raise" | if("--formatter" in files, do: files, else: @options ++ files)
+    ])
+
+    :ok
+  rescue
+    error in Mix.Error ->
+      cond do
+        error.message == ~s("mix test" failed) -> :tests_failed
+        # an alias has `--only`; the results say what ran
+        error.message =~ "no test was executed" -> :ok
+        true -> reraise(error, __STACKTRACE__)
+      end
+  end
+end
