@@ -6,6 +6,44 @@ use std::{
     path::{Path, PathBuf},
 };
 
+/// A number that changes when one of some files is written, replaced, added or removed. Their order does not matter.
+#[derive(Debug, Default, Clone, Copy)]
+pub struct ChangeStamp(u64);
+
+impl ChangeStamp {
+    /// Returns the stamp of a single file, which need not exist.
+    pub fn of(file: &Path) -> u64 {
+        let mut stamp = Self::default();
+        stamp.add(file, file.symlink_metadata().ok().as_ref());
+        stamp.value()
+    }
+
+    pub(crate) fn add(&mut self, file: &Path, found: Option<&fs::Metadata>) {
+        let mut hasher = blake3::Hasher::new();
+        hasher.update(file.as_os_str().as_encoded_bytes());
+
+        // No program can set the time of the last change of status.
+        if let Some(found) = found {
+            for number in [
+                found.size().cast_signed(),
+                found.ctime(),
+                found.ctime_nsec(),
+            ] {
+                hasher.update(&number.to_le_bytes());
+            }
+        }
+
+        let first_bytes = hasher.finalize().as_bytes().first_chunk().copied();
+        self.0 = self
+            .0
+            .wrapping_add(first_bytes.map_or(0, u64::from_le_bytes));
+    }
+
+    pub(crate) const fn value(self) -> u64 {
+        self.0
+    }
+}
+
 /// Returns a hash of the names, sizes and times of some files. It changes when one of the files does.
 pub fn signature(files: impl IntoIterator<Item = PathBuf>) -> String {
     signature_below(Path::new(""), files)

@@ -2,7 +2,7 @@
 
 use aiex_graph::mix_file::read_mix_file;
 
-use crate::{Root, WalkFilter, WorkspacePath, walk};
+use crate::{Root, WalkFilter, WorkspacePath, is_outside_name, walk};
 
 /// The Mix projects below one root. Each project is named by its directory.
 #[derive(Debug, Clone, Copy)]
@@ -20,7 +20,12 @@ impl MixProjects<'_> {
     }
 
     /// Returns the project that a file belongs to, or `None` if it has none or the path is not valid.
+    ///
+    /// A file in the rest of the repository counts for the project at the root, whose tests may read it.
     pub fn of_file(self, path: &str) -> Option<WorkspacePath> {
+        if is_outside_name(path) {
+            return self.nearest(&WorkspacePath::root());
+        }
         self.nearest(&WorkspacePath::parse(path).ok()?)
     }
 

@@ -8,9 +8,11 @@
 //! There is no network. A preloaded library, `loopback.c`, gives programs a private loopback over unix sockets.
 
 use std::{
+    ffi::OsStr,
     os::{
         linux::net::SocketAddrExt,
         unix::{
+            ffi::OsStrExt,
             net::{SocketAddr, UnixListener},
             process::CommandExt,
         },
@@ -46,6 +48,8 @@ const READABLE: [&str; 5] = ["/usr", "/bin", "/sbin", "/lib", "/lib64"];
 const DEVICES: [&str; 4] = ["/dev/null", "/dev/zero", "/dev/urandom", "/dev/random"];
 /// Entries of one writable directory that are allowed one by one.
 const ENTRIES_MAX: usize = 4096;
+/// Linux limits a single argument to 128 KiB, so the description of a large fence is passed in pieces.
+const ARGUMENT_BYTES_MAX: usize = 100_000;
 
 /// The compiled `loopback.c`.
 pub(crate) const LOOPBACK: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/loopback.so"));
@@ -122,7 +126,11 @@ pub(crate) fn command(
     let mut command = Command::new("/proc/self/exe");
     command
         .arg(CHILD_ARGUMENT)
-        .arg(text)
+        .args(
+            text.as_bytes()
+                .chunks(ARGUMENT_BYTES_MAX)
+                .map(OsStr::from_bytes),
+        )
         .env_clear()
         .envs(env)
         .current_dir(&job.directory);
@@ -206,8 +214,8 @@ fn entries_beside(hidden: &[&Path], found: Vec<PathBuf>) -> std::io::Result<Vec<
 }
 
 /// Returns only what went wrong.
-pub(crate) fn become_command(text: &str) -> String {
-    let fence: Fence = match serde_json::from_str(text) {
+pub(crate) fn become_command(text: &[u8]) -> String {
+    let fence: Fence = match serde_json::from_slice(text) {
         Ok(fence) => fence,
         Err(error) => return format!("the sandbox launcher cannot parse its command: {error}"),
     };

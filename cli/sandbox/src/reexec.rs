@@ -21,10 +21,8 @@ pub fn reexec_main_if_child() {
     let problem = match arguments.next().unwrap_or_default().to_str() {
         #[cfg(target_os = "linux")]
         Some(landlock::CHILD_ARGUMENT) => {
-            match arguments.next().and_then(|text| text.into_string().ok()) {
-                Some(text) => landlock::become_command(&text),
-                None => "internal error: the sandbox launcher received no command".to_owned(),
-            }
+            let pieces = arguments.flat_map(std::ffi::OsString::into_encoded_bytes);
+            landlock::become_command(&Vec::from_iter(pieces))
         }
         Some(forwarder::ARGUMENT) => {
             let Err(error) = forwarder::become_command(arguments);

@@ -107,6 +107,11 @@ impl GitState {
         state
     }
 
+    /// Returns the commit that is checked out, or `empty` before the first one.
+    pub(crate) fn head(&self) -> &str {
+        &self.head
+    }
+
     /// Makes this state a later one of the same work. A commit that the work has made since it began stays new, so it
     /// also counts when it arrives from another worktree later.
     pub(crate) fn continue_from(&mut self, earlier: &Self) {

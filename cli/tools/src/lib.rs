@@ -46,7 +46,7 @@ pub use aiex_sandbox::{
 pub use aiex_verify::{
     Caller, Deadline, Echo, FileChange, Request, SyntaxCheck, SyntaxProblem, TEST_MAPS,
     TestOptions, VerdictPurpose, blame::is_refused_option, describe, migrations::Rehearsal,
-    suite_projects, test_changes::TestChangeRule,
+    outside_files::SURROUNDINGS, suite_projects, test_changes::TestChangeRule,
 };
 pub use background_commands::BackgroundCommands;
 pub use code_analysis_trait::{BuildFacts, CodeAnalysis, PlannedRefactoring, SourceTexts};

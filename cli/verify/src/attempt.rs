@@ -13,6 +13,7 @@ use crate::{
     Caller, FileChange, Request, Runner, VerdictPurpose,
     file_roles::FileRoles,
     inputs::{FileHashes, hash, tree_hash, with_mode},
+    outside_files::SURROUNDINGS,
     suite_request::SuiteRequest,
 };
 
@@ -116,8 +117,12 @@ impl<'a> Attempt<'a> {
         let working_tree = Overlay::new();
         let tree = self.request.base.without_work.first();
 
+        // The entry for the rest of the repository is another one in each checkout.
+        let mut files = self.files_of(tree.unwrap_or(&working_tree));
+        files.remove(SURROUNDINGS);
+
         // A seed of 0 would turn the shuffling off.
-        1 + self.hash_of(tree.unwrap_or(&working_tree)) % SEED_MAX
+        1 + tree_hash(&files) % SEED_MAX
     }
 
     /// Hashes everything that a run of `project` in another tree depends on.

@@ -8,9 +8,13 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use crate::{beam::CompiledModule, layout::Layout};
+use crate::{
+    beam::CompiledModule,
+    layout::Layout,
+    outside_files::{OutsideFiles, SURROUNDINGS},
+};
 
-/// The files of a workspace, by path.
+/// The files of a workspace, by path. The entry [`SURROUNDINGS`] stands for the rest of the repository.
 pub type FileHashes = BTreeMap<String, u64>;
 
 /// The order of the variants is part of the test map's format.
@@ -47,6 +51,10 @@ pub enum Input {
     Exported(String, String, u8),
     /// What no recording sees. Every test file depends on it.
     SetUp(SetUpPart),
+    /// A file outside of the project, such as `../NOTICE`.
+    OutsideFile(String),
+    /// The paths below a directory outside of the project.
+    OutsideDirectory(String),
 }
 
 /// The order of the variants is part of the test map's format.
@@ -108,15 +116,20 @@ impl std::fmt::Display for Input {
             Self::Function(module, name, arity) | Self::Exported(module, name, arity) => {
                 write!(out, "{module}.{name}/{arity}")
             }
+            Self::File(name) if name == SURROUNDINGS => {
+                out.write_str("a file of the repository that a NIF may read")
+            }
             Self::Exports(name)
             | Self::Docs(name)
             | Self::Module(name)
             | Self::Exists(name)
             | Self::Declarations(name)
             | Self::IgnoredFile(name)
+            | Self::OutsideFile(name)
             | Self::File(name) => out.write_str(name),
             Self::Modules => out.write_str("the list of modules"),
             Self::Directory(path) => write!(out, "the list of files in ./{path}"),
+            Self::OutsideDirectory(path) => write!(out, "the list of files in {path}"),
             Self::OtherFiles => out.write_str("a file that a program or a NIF may read"),
             Self::SkippedTest(name) => out.write_str(name),
             Self::Base(_) | Self::OldFailure(_) => out.write_str("the base"),
@@ -143,6 +156,8 @@ impl Input {
             | Self::Modules
             | Self::File(_)
             | Self::IgnoredFile(_)
+            | Self::OutsideFile(_)
+            | Self::OutsideDirectory(_)
             | Self::Directory(_) => None,
         }
     }
@@ -160,6 +175,7 @@ pub struct Inputs {
     /// The number of days since 1970.
     pub today: u32,
     pub ignored: Option<Rc<dyn IgnoredFiles>>,
+    pub outside: Option<Rc<dyn OutsideFiles>>,
 }
 
 impl Inputs {
@@ -206,6 +222,7 @@ impl Inputs {
             base: 0,
             today: 0,
             ignored: None,
+            outside: None,
         }
     }
 
@@ -239,11 +256,30 @@ impl Inputs {
             Input::Modules => sum(self.modules.keys()),
             Input::File(path) => self.files.get(path).copied().unwrap_or(0),
             Input::IgnoredFile(path) => self.ignored_hash(path).unwrap_or(u64::MAX),
+            Input::OutsideFile(_) | Input::OutsideDirectory(_) => {
+                self.outside_hash(input).unwrap_or(u64::MAX)
+            }
             Input::Directory(path) if path.is_empty() => sum(self.files.keys()),
             Input::Directory(path) => sum(self
                 .files
                 .range(format!("{path}/")..format!("{path}0"))
                 .map(|it| it.0)),
+        }
+    }
+
+    /// Returns false for an outside file of which the tests may have seen another content than the present one.
+    pub(crate) fn is_known(&self, input: &Input) -> bool {
+        let is_outside = matches!(input, Input::OutsideFile(_) | Input::OutsideDirectory(_));
+        !is_outside || self.outside_hash(input).is_some()
+    }
+
+    fn outside_hash(&self, input: &Input) -> Option<u64> {
+        let outside = self.outside.as_ref()?;
+
+        match input {
+            Input::OutsideFile(name) => outside.file_hash(name),
+            Input::OutsideDirectory(name) => outside.listing_hash(name),
+            _ => None,
         }
     }
 

@@ -1,6 +1,9 @@
 //! What Mix says that a project consists of: the lines of `Aiex.Layout`.
 
-use std::{collections::BTreeSet, path::Path};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use crate::{is_checked, is_elixir};
 
@@ -18,6 +21,10 @@ pub struct Layout {
     pub(crate) toolchain: String,
     /// Hashes of the configuration.
     pub(crate) settings: String,
+    /// The directories of the dependencies by path that lie outside of the workspace, as the VM sees them.
+    pub(crate) outside_directories: Vec<PathBuf>,
+    /// A test file that lies outside of the workspace, as the VM sees it.
+    pub(crate) outside_test: Option<PathBuf>,
     directories: Vec<String>,
     compiled: BTreeSet<String>,
 }
@@ -42,6 +49,8 @@ impl Layout {
                 "setting" => layout.settings += value,
                 "application" => layout.applications.push(value.to_owned()),
                 "edited" => layout.edited.push(value.to_owned()),
+                "directory" if path().is_none() => layout.outside_directories.push(value.into()),
+                "test" if path().is_none() => layout.outside_test = Some(value.into()),
                 "directory" => layout.directories.extend(path()),
                 "compiled" => layout.compiled.extend(path()),
                 "test" => layout.tests.extend(path()),
@@ -57,14 +66,7 @@ impl Layout {
 
     /// True for a file that acts before a recording begins, or only once: on the build, or on the database.
     pub fn is_environment(&self, path: &str) -> bool {
-        self.uncompiled(path).is_some_and(|inner| {
-            let is_schema = inner.contains("migrations/") || inner.ends_with(".sql");
-            ["mix.exs", "mix.lock", "Makefile"].contains(&inner)
-                || ["src/", "c_src/", "native/"]
-                    .iter()
-                    .any(|folder| inner.starts_with(folder))
-                || inner.starts_with("priv/") && is_schema
-        })
+        self.uncompiled(path).is_some_and(is_build_file)
     }
 
     /// True for a file that is there to be read by the project's code.
@@ -83,4 +85,16 @@ impl Layout {
         let is_hidden = inner.split('/').any(|name| name.starts_with('.'));
         (!is_hidden && !self.is_code(path)).then_some(inner)
     }
+}
+
+/// Does what [`Layout::is_environment`] does, for a path that is relative to its Mix project.
+pub(crate) fn is_build_file(path: &str) -> bool {
+    let is_schema = path.contains("migrations/") || path.ends_with(".sql");
+    let is_native = ["src/", "c_src/", "native/"]
+        .iter()
+        .any(|folder| path.starts_with(folder));
+
+    ["mix.exs", "mix.lock", "Makefile"].contains(&path)
+        || is_native
+        || path.starts_with("priv/") && is_schema
 }

@@ -17,6 +17,7 @@ mod memory;
 pub mod migrations;
 mod mix_request;
 pub mod obstacles;
+pub mod outside_files;
 pub mod project_vm;
 mod purpose;
 pub mod recording;

@@ -17,7 +17,7 @@ const OF_THE_SHELL: [&str; 18] = [
 ];
 /// What Mix says when dependencies are not fetched, or not the locked ones.
 const NOT_FETCHED: [&str; 2] = ["Unchecked dependencies", "run \"mix deps.get\""];
-pub const FETCH: &str = "run: mix deps.get; a `path:` dependency outside the project needs read_outside in your config.toml";
+pub const FETCH: &str = "run: mix deps.get; a `path:` dependency outside the repository needs read_outside in your config.toml";
 const NOT_CONNECTED: [&str; 4] = [
     "econnrefused",
     "connection refused",

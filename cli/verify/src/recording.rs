@@ -9,6 +9,7 @@ use crate::{
     beam::{CompiledCall, CompiledFunction, module_name},
     inputs::{Input, Inputs, SetUpPart},
     is_elixir,
+    outside_files::SURROUNDINGS,
 };
 
 /// Functions of stores that change nothing. Any other may.
@@ -116,11 +117,36 @@ impl<'r> Recording<'r> {
         Some(run)
     }
 
+    /// Returns the names of the files that the run has looked at, and that the sandbox hides.
+    pub(crate) fn hidden_files(&self) -> BTreeSet<String> {
+        let of_files = self.files.values().flat_map(|file| &file.own);
+        let inputs = BTreeSet::from_iter(of_files.chain(&self.common));
+
+        let name_if_hidden = |input: &Input| {
+            let (Input::OutsideFile(name) | Input::OutsideDirectory(name)) = input else {
+                return None;
+            };
+            let is_listed = matches!(input, Input::OutsideDirectory(_));
+            self.now
+                .outside
+                .as_ref()?
+                .is_hidden(name, is_listed)
+                .then(|| name.clone())
+        };
+        inputs.into_iter().filter_map(name_if_hidden).collect()
+    }
+
     /// Has all files depend on those of these data files that only a NIF can have read.
     pub fn add_unread(&mut self, is_data: impl Fn(&str) -> bool, read_before: &BTreeSet<&Input>) {
         if !self.has_native_code {
             return;
         }
+
+        // A NIF may also have read any file in the rest of the repository.
+        if self.now.files.contains_key(SURROUNDINGS) {
+            self.common.insert(Input::File(SURROUNDINGS.to_owned()));
+        }
+
         let data = self
             .now
             .files
@@ -143,6 +169,7 @@ impl<'r> Recording<'r> {
         let is_data = |input: &&Input| match input {
             Input::File(path) => !is_elixir(path) && self.now.files.contains_key(path),
             Input::IgnoredFile(_) => self.now.hash(input) != 0,
+            Input::OutsideFile(name) => !is_elixir(name) && self.now.hash(input) != 0,
             _ => false,
         };
         self.data
@@ -223,11 +250,10 @@ impl<'r> Recording<'r> {
 
     /// A path that is missing may be added. Its first missing directory stands for it, so `tmp` is one input.
     fn add_path(&self, path: &str, input: fn(String) -> Input, seen: &mut BTreeSet<Input>) {
-        let Some(path) = Path::new(path)
-            .strip_prefix(self.root)
-            .ok()
-            .and_then(Path::to_str)
-        else {
+        let Ok(inner) = Path::new(path).strip_prefix(self.root) else {
+            return seen.extend(self.outside_input(path, input));
+        };
+        let Some(path) = inner.to_str() else {
             return;
         };
         let above = path.match_indices('/').map(|(at, _)| &path[..at]);
@@ -249,6 +275,16 @@ impl<'r> Recording<'r> {
             }
         }
         seen.insert(Input::File(end.to_owned()));
+    }
+
+    fn outside_input(&self, path: &str, input: fn(String) -> Input) -> Option<Input> {
+        let name = self.now.outside.as_ref()?.name(Path::new(path))?;
+
+        match input(name) {
+            Input::Directory(name) => Some(Input::OutsideDirectory(name)),
+            Input::File(name) => Some(Input::OutsideFile(name)),
+            _ => None,
+        }
     }
 
     fn add_functions(&self, fields: &str, seen: &mut BTreeSet<Input>) {

@@ -18,6 +18,7 @@ use crate::{
     beam::CompiledModule,
     inputs::{FileHashes, IgnoredFiles},
     obstacles::{Blocked, HostMachine},
+    outside_files::OutsideFiles,
     tally::Tally,
 };
 
@@ -46,6 +47,9 @@ pub trait Runner {
 
     /// Returns the files that Git ignores, as they are at this moment.
     fn ignored_files(&self) -> Rc<dyn IgnoredFiles>;
+
+    /// Returns the files outside of the project, as they were when the present attempt began.
+    fn outside_files(&self) -> Rc<dyn OutsideFiles>;
 
     /// Returns the wanted files that differ from the last commit, or none if Git cannot tell.
     fn uncommitted_changes(&self, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FileChange>;

@@ -2,9 +2,14 @@
 //!
 //! Records are kept in the state directory, where the project's code cannot write.
 
-use std::{collections::BTreeMap, fs, path::PathBuf, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::PathBuf,
+    sync::Arc,
+};
 
-use aiex_project::WorkspacePath;
+use aiex_project::{WorkspacePath, clock::unique_name};
 
 use crate::{
     MixAnswer, MixRequest, TEST_MAPS,
@@ -12,8 +17,9 @@ use crate::{
     beam::CompiledModule,
     inputs::{Inputs, MachineSetUp},
     kept_tests::KeptTests,
-    layout::Layout,
+    layout::{Layout, is_build_file},
     obstacles::Blocked,
+    outside_files::OutsideFiles,
     project_vm::{Verb, VmStatus},
     recording::Recording,
     state_files::{file_name, save},
@@ -37,6 +43,8 @@ pub(crate) struct Suite<'s> {
     pub(crate) map: TestMap,
     /// What the VM has asked of the machine so far.
     pub(crate) needs: String,
+    /// The files that the tests have looked at so far, and that the sandbox hides.
+    pub(crate) hidden_files: BTreeSet<String>,
     kept: KeptTests,
     modules: Vec<Arc<CompiledModule>>,
     machine: MachineSetUp,
@@ -69,10 +77,21 @@ impl<'s> Suite<'s> {
             runner.file_rules().check_read(&place).is_ok()
         });
 
+        if let Some(test) = &layout.outside_test {
+            return Err(Blocked::new(
+                format!(
+                    "the test file {} lies outside of the project",
+                    test.display()
+                ),
+                "put an .aiex.toml, which may be empty, into a directory above both",
+            ));
+        }
+
+        let outside = runner.outside_files();
         let (mut modules, mut machine, mut map, mut kept) = Default::default();
         if layout.can_record {
             modules = compiled_modules(attempt, project, &layout, &answer)?;
-            machine = machine_set_up(attempt, project);
+            machine = machine_set_up(attempt, project, &layout, &*outside);
             map = read_map(attempt, project);
             kept =
                 KeptTests::from_bytes(&fs::read(kept_file(attempt, project)).unwrap_or_default());
@@ -82,6 +101,7 @@ impl<'s> Suite<'s> {
         now.base = attempt.base_hash();
         now.today = runner.settings().today;
         now.ignored = Some(runner.ignored_files());
+        now.outside = Some(outside);
 
         Ok(Self {
             attempt,
@@ -90,6 +110,7 @@ impl<'s> Suite<'s> {
             now,
             map,
             needs: answer.needs(),
+            hidden_files: BTreeSet::new(),
             kept,
             modules,
             machine,
@@ -146,6 +167,15 @@ impl<'s> Suite<'s> {
         failed
     }
 
+    /// Looks for hidden files in a recorded run that makes no records.
+    pub(crate) fn note_hidden_files(&mut self, answer: &MixAnswer) {
+        let root = self.attempt.runner.root_in_vm();
+        let recording = Recording::read(&self.now, &root, |name| answer.text(name));
+
+        self.hidden_files
+            .extend(recording.iter().flat_map(Recording::hidden_files));
+    }
+
     /// Records the files whose failures are all `old`, so that they need not run again against this base.
     pub(crate) fn record_old_failures(&mut self, failed: FailedFiles, ran: &Tally, old: &[String]) {
         let mut records = Vec::new();
@@ -200,12 +230,14 @@ impl<'s> Suite<'s> {
         let Some(mut recording) = recording.filter(|_| !answer.finished.broke_rules) else {
             return Default::default();
         };
+        self.hidden_files.extend(recording.hidden_files());
         recording.add_unread(|path| self.layout.is_data(path), &self.map.read_files());
 
         // A file that was saved during the run may have been seen in either version.
         let files = runner.file_hashes(&self.attempt.request.base);
         let mut afterwards = Inputs::new(&self.modules, files, &self.layout, &self.machine);
         afterwards.ignored.clone_from(&self.now.ignored);
+        afterwards.outside = Some(runner.outside_files());
 
         let skipped = tally.skipped();
         let (mut passed, mut failed) = (Vec::new(), FailedFiles::new());
@@ -307,13 +339,42 @@ fn compiled_modules(
     Ok(modules)
 }
 
-fn machine_set_up(attempt: &Attempt<'_>, project: &WorkspacePath) -> MachineSetUp {
+fn machine_set_up(
+    attempt: &Attempt<'_>,
+    project: &WorkspacePath,
+    layout: &Layout,
+    outside: &dyn OutsideFiles,
+) -> MachineSetUp {
     let (mut variables, services) = attempt.runner.granted_access();
     variables.retain(|(name, _)| !USER_VARIABLES.contains(&name.as_str()));
 
     MachineSetUp {
-        dependencies: attempt.runner.dependencies_hash(project),
+        dependencies: attempt.runner.dependencies_hash(project)
+            + &outside_build_files(layout, outside),
         grants: format!("{variables:?} {services:?}"),
         options: format!("{:?}", attempt.request.tests.arguments),
     }
+}
+
+/// Describes the build files of the dependencies by path that lie outside of the project. Their modules are recorded.
+fn outside_build_files(layout: &Layout, outside: &dyn OutsideFiles) -> String {
+    let mut description = String::new();
+
+    for directory in layout
+        .outside_directories
+        .iter()
+        .filter_map(|path| outside.name(path))
+    {
+        for file in outside.files_below(&directory) {
+            let inner = file.strip_prefix(&format!("{directory}/"));
+            if inner.is_some_and(is_build_file) {
+                // A file that has just been written has no hash, and must not equal any earlier version.
+                let hash = outside
+                    .file_hash(&file)
+                    .map_or_else(unique_name, |hash| hash.to_string());
+                description += &format!("{file} {hash}\n");
+            }
+        }
+    }
+    description
 }

@@ -80,7 +80,8 @@ impl PassedFile {
         let is_steady = own
             .iter()
             .chain(&shared)
-            .all(|it| it.module().is_some() || now.hash(it) == afterwards.hash(it));
+            .filter(|input| input.module().is_none())
+            .all(|input| afterwards.is_known(input) && now.hash(input) == afterwards.hash(input));
         (is_steady && now.files.contains_key(path)).then(|| Self {
             path: path.to_owned(),
             shared: &shared - &own,

@@ -1,7 +1,7 @@
 //! When `--watch` verifies again: after a save, but not for a file that the tests write in every run.
 
 use crate::error::Error;
-use aiex_tools::{Executor, TreeWatch};
+use aiex_tools::{Executor, SURROUNDINGS, TreeWatch};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
@@ -66,9 +66,11 @@ impl Saves {
                 .cloned(),
         );
         let is_code = |path: &str| [".ex", ".exs", "eex"].iter().any(|end| path.ends_with(end));
+
+        // Tests cannot write to the rest of the repository, so a change there is always somebody's save.
         let is_outdated = changed
             .iter()
-            .any(|path| is_code(path) || !self.during_last.contains(path));
+            .any(|path| is_code(path) || path == SURROUNDINGS || !self.during_last.contains(path));
         self.during_last = changed;
         self.files = now;
         is_outdated

@@ -10,7 +10,10 @@ use aiex_contract::{
     BY_COMMAND_ALONE, DURING_COMMAND, FileAccess, IGNORED_KEPT, NO_COPY_KEPT, Need, PlannedEffect,
 };
 use aiex_project::clock::today_ms;
-use aiex_tool_calls::{Commit, Effect, Evaluate, FetchPage, RunTests, Tool, effect_of, headline};
+use aiex_tool_calls::{
+    Commit, Effect, Evaluate, FetchPage, RunCommand, RunTests, Tool, effect_of, headline,
+};
+use aiex_verify::obstacles::HostMachine as _;
 
 use super::{Executor, PreparedCall, session_record::SessionRecord};
 use crate::{FileChange, ToolCall, ToolOutcome, Verdict, VerdictOutcome, ledger::CallKey};
@@ -112,6 +115,13 @@ impl Executor {
         let was_interrupted = was_unchecked && self.has_started(call);
         record.iter().for_each(|record| record.set_unchecked(true));
 
+        // Only a command outside of the sandbox can write to the rest of the repository, of which checkpoints know nothing.
+        let is_outside = planned
+            .and_then(PlannedEffect::access)
+            .is_some_and(|access| access.is_outside());
+        let is_unconfined = call.name == RunCommand::NAME && (is_outside || self.has_network());
+        let siblings = is_unconfined.then(|| self.surroundings_stamp()).flatten();
+
         let step = self.checkpoints.as_ref().map(|store| CheckpointedCall {
             tools: self,
             store,
@@ -127,8 +137,10 @@ impl Executor {
             None => (run(), Ok(false)),
         };
         if let Some(record) = &record {
-            let has_changed = !matches!(kept, Ok(false)) || !outcome.changes.is_empty();
-            if kept.is_err() {
+            let has_changed_sibling = siblings.is_some() && siblings != self.surroundings_stamp();
+            let has_changed =
+                !matches!(kept, Ok(false)) || !outcome.changes.is_empty() || has_changed_sibling;
+            if kept.is_err() || has_changed_sibling {
                 record.note_gap();
             }
             // a hook may have written after the verdict

@@ -22,6 +22,7 @@ mod random_edits;
 mod resident_vm;
 mod sandbox;
 mod session_base;
+mod subfolder;
 mod test_changes;
 mod test_map;
 mod verification;

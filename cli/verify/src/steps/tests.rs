@@ -17,6 +17,7 @@ use crate::{
     builds::{self, Build},
     module_names,
     obstacles::{Blocked, explain, withheld_variables},
+    outside_files::{SURROUNDINGS, unreadable},
     project_vm::VmStatus,
     selection::{TestSelection, changed_functions},
     step,
@@ -140,6 +141,10 @@ impl TestsStep<'_> {
             return Ok(Some(failed));
         }
 
+        if let Some(blocked) = unreadable(&suite.hidden_files) {
+            return Err(blocked);
+        }
+
         // Only the records of the whole suite can show that no test runs a function.
         let has_all_records = suite.layout.can_record
             && selection.deferred == 0
@@ -203,6 +208,12 @@ impl TestsStep<'_> {
                 self.summary.add_repaired(repaired);
             }
             if blame.counts {
+                let hidden = unreadable(&suite.hidden_files).map(|blocked| blocked.obstacle);
+                self.summary.add_remarks(
+                    hidden
+                        .into_iter()
+                        .map(|hidden| format!("{}; {}", hidden.cause, hidden.remedy)),
+                );
                 return Ok(Some(self.summary.fail(tally, &round.run.output)));
             }
 
@@ -238,8 +249,11 @@ impl TestsStep<'_> {
         request.is_extra = false;
         request.limit = attempt.tests_limit(self.spent);
         request.shows_progress = echo.is_none();
+
+        // Such a run is still observed if it could meet hidden files in the rest of the repository.
+        let is_observed = !has_named_tests || attempt.files.contains_key(SURROUNDINGS);
+        request.token = (is_observed && suite.layout.can_record).then(unique_name);
         if !has_named_tests {
-            request.token = suite.layout.can_record.then(unique_name);
             request.kept = suite.kept_among(
                 &may_stay_compiled(attempt, &suite.project, files),
                 attempt.is_warm(),
@@ -269,6 +283,9 @@ impl TestsStep<'_> {
             );
             self.summary
                 .note_contradicted(&suite.map.distrust_if_passing(&red, &suite.now));
+        }
+        if has_named_tests && request.token.take().is_some() {
+            suite.note_hidden_files(&answer);
         }
         let failed = suite.record(&answer, &run.tally, &report, request.token.as_deref());
 

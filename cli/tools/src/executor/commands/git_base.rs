@@ -6,8 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use aiex_checkpoints::Overlay;
+use aiex_project::{is_outside_name, name_from};
 
-use super::{exchange::Exchange, read_git::ProjectGit};
+use super::{
+    earlier_siblings::CHANGED_SIBLINGS_MAX,
+    exchange::Exchange,
+    git_changes::{BaseCommit, ChangeScope},
+    read_git::ProjectGit,
+};
 use crate::{BaseTree, error::Result};
 
 /// Submodules that are nested more deeply are not read, which makes the base incomplete.
@@ -16,27 +22,62 @@ const SUBMODULE_DEPTH_MAX: usize = 8;
 /// Collects the base's files from the project's repository and from its submodules.
 struct BaseBuilder<'b> {
     git: &'b ProjectGit<'b>,
+    scope: &'b ChangeScope,
     files: Overlay,
     is_whole: bool,
 }
 
 impl ProjectGit<'_> {
-    /// Returns the tree of the commit at which `HEAD` parted from `base`.
+    /// Returns the tree of the commit at which `HEAD` parted from `base`, with the files around the project.
     ///
     /// # Errors
     /// As [`Self::changes_since`].
     pub fn base_since(&self, base: &str) -> Result<BaseTree> {
+        let surroundings = self.tools.surroundings();
+        let top = surroundings.as_ref().map(|around| around.tree.top());
+        let scope = self.scope_of(top.unwrap_or(&self.tools.config.project_root));
+
+        let mut base = self.base_in(&scope, BaseCommit::PartedFrom(base))?;
+        let can_rebuild = base.trees().all(|tree| self.can_rebuild_siblings(tree));
+        base.is_whole &= can_rebuild;
+        Ok(base)
+    }
+
+    /// Returns the files around the project that differ from a commit.
+    pub(super) fn siblings_at(&self, commit: &str) -> Result<BaseTree> {
+        let Some(surroundings) = self.tools.surroundings() else {
+            return Ok(BaseTree::whole(Overlay::new()));
+        };
+
+        let mut scope = self.scope_of(surroundings.tree.top());
+        scope
+            .left_out
+            .push(surroundings.tree.project_folder().display().to_string());
+        self.base_in(&scope, BaseCommit::Exactly(commit))
+    }
+
+    /// Returns false if a run in this tree would see the present version of a changed file around the project.
+    pub(super) fn can_rebuild_siblings(&self, tree: &Overlay) -> bool {
+        let count = tree.keys().filter(|name| is_outside_name(name)).count();
+        count == 0 || count <= CHANGED_SIBLINGS_MAX && self.tools.sandbox().can_move_mounts()
+    }
+
+    fn base_in(&self, scope: &ChangeScope, commit: BaseCommit<'_>) -> Result<BaseTree> {
         let mut builder = BaseBuilder {
             git: self,
+            scope,
             files: Overlay::new(),
             is_whole: true,
         };
+        builder.add_repository(&self.export_changed(scope, "", commit)?, "", 0);
 
-        builder.add_repository(&self.export_changed("", base)?, "", 0);
-
+        let project = &self.tools.config.project_root;
+        let named = builder.files.into_iter().filter_map(|(path, blob)| {
+            Some((name_from(project, &scope.directory.join(path))?, blob))
+        });
         Ok(BaseTree {
             is_whole: builder.is_whole,
-            ..BaseTree::whole(builder.files)
+            ..BaseTree::whole(named.collect())
         })
     }
 }
@@ -77,7 +118,11 @@ impl BaseBuilder<'_> {
             // The export fails if the submodule lacks the base's commit, as a shallow clone does.
             let folder = format!("{folder}{path}/");
             let export = (depth < SUBMODULE_DEPTH_MAX)
-                .then(|| self.git.export_changed(&folder, commit).ok())
+                .then(|| {
+                    self.git
+                        .export_changed(self.scope, &folder, BaseCommit::Exactly(commit))
+                        .ok()
+                })
                 .flatten();
             match export {
                 Some(export) => self.add_repository(&export, &folder, depth + 1),

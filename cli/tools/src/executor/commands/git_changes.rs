@@ -1,21 +1,40 @@
 //! What differs between a commit and the working tree, with whole texts: for a review.
 
-use std::collections::BTreeSet;
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use aiex_checkpoints::Blob;
 use aiex_project::{ProjectError, WorkspacePath};
+use aiex_sandbox::{Access, Mount};
 
 use super::{
     exchange::Exchange,
     read_git::{ProjectGit, output_of},
 };
-use crate::{FileChange, UnmergedCommits, error::Result, git_query};
+use crate::{FileChange, UnmergedCommits, error::Result};
 
 const SCRIPT: &str = include_str!("git_changes.sh");
 const STAGED: &str = r#"names() { git diff -z --name-only --no-renames --relative --ignore-submodules=all "$@"; }
 names --cached >"$1/staged" && names >"$1/unstaged""#;
 
 const VERSIONS_MAX: usize = 400;
+
+/// The part of the work tree in which changes are looked for.
+pub(super) struct ChangeScope {
+    pub(super) directory: PathBuf,
+    /// These paths are relative to the directory.
+    pub(super) left_out: Vec<String>,
+}
+
+/// The commit that the work tree is compared with.
+#[derive(Clone, Copy)]
+pub(super) enum BaseCommit<'c> {
+    /// The commit at which `HEAD` parted from this revision.
+    PartedFrom(&'c str),
+    Exactly(&'c str),
+}
 
 impl ProjectGit<'_> {
     /// # Errors
@@ -69,7 +88,11 @@ impl ProjectGit<'_> {
         base: &str,
         mut is_wanted: impl FnMut(&str) -> bool,
     ) -> Result<(Vec<FileChange>, Vec<String>)> {
-        let exchange = self.export_changed("", base)?;
+        let exchange = self.export_changed(
+            &self.scope_of(&self.tools.config.project_root),
+            "",
+            BaseCommit::PartedFrom(base),
+        )?;
         let lists = ["new", "old", "removed"].map(|it| exchange.text(it).unwrap_or_default());
         let [new, old, removed] = lists
             .each_ref()
@@ -107,19 +130,52 @@ impl ProjectGit<'_> {
         Ok((changes, others))
     }
 
-    /// Runs `git_changes.sh` in the project, or in one of its submodules if `submodule` is not empty.
-    pub(super) fn export_changed(&self, submodule: &str, base: &str) -> Result<Exchange> {
-        let own = self.own_directories_in_project();
-        let own_inside = own.iter().filter_map(|path| path.strip_prefix(submodule));
+    /// Runs `git_changes.sh` in the scope's directory, or in one of its submodules if `submodule` is not empty.
+    pub(super) fn export_changed(
+        &self,
+        scope: &ChangeScope,
+        submodule: &str,
+        base: BaseCommit<'_>,
+    ) -> Result<Exchange> {
+        let (kind, revision) = match base {
+            BaseCommit::PartedFrom(revision) => ("parted", revision),
+            BaseCommit::Exactly(commit) => ("exact", commit),
+        };
+        let directory = scope.directory.display().to_string();
+        let mut words = Vec::from([&*directory, submodule, kind, revision, "."].map(str::to_owned));
 
-        // The script has its own `--`, which is the first of these words.
-        let pathspecs = git_query::pathspecs("", own_inside).into_iter().skip(1);
-        let words = [submodule, base].map(str::to_owned).into_iter();
-        let words = words.chain(pathspecs).collect();
+        let left_out = scope
+            .left_out
+            .iter()
+            .filter_map(|path| path.strip_prefix(submodule));
+        words.extend(left_out.map(|path| format!(":(exclude,literal){path}")));
 
-        let (finished, exchange) = self.run_git_script(self.personal_git()?.job, SCRIPT, words)?;
+        // Only our own script runs in this job, and it reports nothing about ignored files.
+        let mut job = self.personal_git()?.job;
+        job.mounts
+            .insert(0, Mount::same(&scope.directory, Access::Read));
+
+        let (finished, exchange) = self.run_git_script(job, SCRIPT, words)?;
         output_of(finished)?;
         Ok(exchange)
+    }
+
+    /// Returns the scope for all that lies in a directory, except for Aiex's own files.
+    pub(super) fn scope_of(&self, directory: &Path) -> ChangeScope {
+        let own = self
+            .tools
+            .config
+            .policy
+            .hidden
+            .iter()
+            .flat_map(std::fs::canonicalize);
+        let inside =
+            own.filter_map(|own| Some(own.strip_prefix(directory).ok()?.to_str()?.to_owned()));
+
+        ChangeScope {
+            directory: directory.to_owned(),
+            left_out: inside.filter(|path| !path.is_empty()).collect(),
+        }
     }
 
     /// The files whose staged change is not what the working tree has.

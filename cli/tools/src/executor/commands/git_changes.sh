@@ -1,12 +1,13 @@
 #!/bin/sh
 # Lists the files that differ from a base, and writes them as they were there.
-# usage: git_changes.sh SCRATCH SUBMODULE BASE PATHSPEC...
+# usage: git_changes.sh SCRATCH DIRECTORY SUBMODULE parted|exact BASE PATHSPEC...
 #
-# If SUBMODULE is empty, the base is the commit at which the project's HEAD parted from BASE. Otherwise BASE is the
-# commit of that submodule.
+# All paths are relative to DIRECTORY, or to its SUBMODULE if that is not empty. With `parted`, the base is the commit at
+# which HEAD parted from BASE.
 set -eu
-scratch=$1 submodule=$2 base=$3
-shift 3
+scratch=$1 directory=$2 submodule=$3 kind=$4 base=$5
+shift 5
+cd "$directory"
 
 enter_submodule() {
   # A submodule that is not checked out has no files, neither now nor in the base.
@@ -25,12 +26,12 @@ enter_submodule() {
 [ -z "$submodule" ] || enter_submodule
 
 git ls-files -z --others --exclude-standard -- "$@" >"$scratch/new"
-if [ "$base" = HEAD ] && ! git rev-parse --quiet --verify HEAD >/dev/null; then
+if [ "$base" = empty ] && [ "$kind" = exact ] || { [ "$base" = HEAD ] && ! git rev-parse --quiet --verify HEAD >/dev/null; }; then
   git ls-files -z --cached -- "$@" >>"$scratch/new"
   exit 0
 fi
 
-if [ -n "$submodule" ]; then
+if [ "$kind" = exact ]; then
   from=$base
 else
   from=$(git merge-base --end-of-options "$base" HEAD) || {

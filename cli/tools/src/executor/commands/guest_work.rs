@@ -11,11 +11,12 @@ use aiex_project::{
     Lock,
     clock::{today_ms, unique_name},
     digest::parts_hash,
+    is_outside_name,
 };
 use aiex_verify::inputs::tree_hash;
 use serde::{Deserialize, Serialize};
 
-use super::super::Executor;
+use super::{super::Executor, sibling_work::SiblingsAtStart};
 use crate::{Error, Result, git_events::GitState};
 
 /// Apart from the person's checkpoints, where `undo` would meet these steps.
@@ -38,6 +39,8 @@ struct GuestRecord {
     git: Option<GitState>,
     /// A part of the work is in no step.
     has_gap: bool,
+    /// This is `None` for a project at the top of its repository.
+    siblings: Option<SiblingsAtStart>,
 }
 
 /// What another agent's session has changed so far.
@@ -83,6 +86,10 @@ impl GuestWork<'_> {
     /// When the tree cannot be stored.
     pub fn begin(mut self) -> Result<()> {
         self.record.git = self.git_state(None);
+        self.record.siblings = self.tools.surroundings().map(|surroundings| {
+            let head = self.record.git.as_ref().map_or("HEAD", GitState::head);
+            SiblingsAtStart::now(&surroundings, &self.tools.git(), head)
+        });
         self.open_step(&Overlay::new())?;
         self.save()?;
         self.checkpoints()?
@@ -101,11 +108,21 @@ impl GuestWork<'_> {
         self.close_step()?;
         self.open_step(&Overlay::new())?;
         self.save()?;
+
         let mut base = self
             .checkpoints()?
             .base_of_steps(&self.record.steps)
             .map_err(unstored)?;
         base.is_whole &= !self.record.has_gap;
+
+        if let Some(surroundings) = self.tools.surroundings() {
+            let siblings = self
+                .record
+                .siblings
+                .get_or_insert_with(|| SiblingsAtStart::at_commit("HEAD"));
+            siblings.add_to(&mut base, &surroundings, &self.tools.git());
+            self.save()?;
+        }
         if base.is_working_tree() {
             return Ok(None);
         }
@@ -132,13 +149,10 @@ impl GuestWork<'_> {
             .and_then(|(git, time)| git.rewind_to(time));
         let base = self.tools.git().base_since(commit.unwrap_or("HEAD"));
         self.record.has_gap = commit.is_none() || !base.as_ref().is_ok_and(|base| base.is_whole);
-        self.open_step(
-            &base
-                .unwrap_or_default()
-                .without_work
-                .pop()
-                .unwrap_or_default(),
-        )
+        self.record.siblings = commit.map(SiblingsAtStart::at_commit);
+
+        let files = base.unwrap_or_default().without_work.into_iter().flatten();
+        self.open_step(&files.filter(|(path, _)| !is_outside_name(path)).collect())
     }
 
     fn open_step(&mut self, earlier: &Overlay) -> Result<()> {
@@ -168,6 +182,9 @@ impl GuestWork<'_> {
                 // without a report, what Git brought counts as the work
                 report = watch.report(&earlier, &present, false).unwrap_or_default();
                 present.continue_from(&earlier);
+                if let (Some(siblings), Some(report)) = (&mut self.record.siblings, &report) {
+                    siblings.follow(report, present.head());
+                }
             }
             self.record.git = Some(present);
         }

@@ -325,12 +325,20 @@ impl HostMachine for Executor {
     }
 
     fn hides_file(&self, path: &Path) -> bool {
+        let path = &aiex_project::file_copy::resolved(path);
         let own = [&self.config.project_root, &self.config.state_dir];
         let mut lent = own
             .into_iter()
             .map(PathBuf::as_path)
             .chain(self.workspace.outside());
-        !self.has_network() && !lent.any(|it| path.starts_with(it)) && path.exists()
+        if self.has_network() || lent.any(|directory| path.starts_with(directory)) || !path.exists()
+        {
+            return false;
+        }
+
+        self.surroundings().is_none_or(|surroundings| {
+            !surroundings.tree.contains(path) || surroundings.survey().hides(path)
+        })
     }
 
     fn standing(&self, grant: &Grant) -> GrantStanding {

@@ -402,9 +402,10 @@ impl Executor {
             WalkFilter::AllBut(&[]),
         );
         files.extend(configuration.map(|found| found.files).unwrap_or_default());
-        Ok(signature(
-            files.iter().map(|path| root.location().join(path.as_str())),
-        ))
+        let own = signature(files.iter().map(|path| root.location().join(path.as_str())));
+
+        // The configuration may read a file in the rest of the repository, and a dependency may lie there.
+        Ok(format!("{own} {:?}", self.surroundings_stamp()))
     }
 }
 

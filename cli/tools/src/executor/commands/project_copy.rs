@@ -17,7 +17,8 @@ use aiex_project::{
 use aiex_sandbox::{Access, CONTAINER_FOLDER, Job, Mount, Tier};
 
 use super::{
-    super::Executor, replaced_dependencies::ReplacedDependencies, sandbox_job_builder::Start,
+    super::Executor, earlier_siblings::EarlierSiblings,
+    replaced_dependencies::ReplacedDependencies, sandbox_job_builder::Start,
 };
 use crate::{
     compiled_modules::ReadFiles,
@@ -99,11 +100,19 @@ pub(in crate::executor) struct Copy {
     is_new: AtomicBool,
     /// For the projects whose lock is not the present one.
     older_dependencies: Vec<(WorkspacePath, PathBuf)>,
+    /// The project's path from the top of its repository, which the copy repeats so that `..` can lead to the siblings.
+    folder: PathBuf,
+    earlier_siblings: EarlierSiblings,
 }
 
 impl Copy {
     /// The copied tree.
     pub(super) fn tree(&self) -> std::path::PathBuf {
+        self.top().iter().chain(&self.folder).collect()
+    }
+
+    /// Returns the directory that stands for the top of the repository.
+    fn top(&self) -> PathBuf {
         self.place.path().join("tree")
     }
 
@@ -284,23 +293,38 @@ impl Executor {
             mounts.extend(is_lent.then(|| Mount::same(from, Access::Read)));
         }
         mounts.push(Mount::same(copy.side(), Access::Write));
-        if copy.is_elsewhere() && self.sandbox().can_move_mounts() {
-            // what the project names by `path: "../…"` lies beside the copy, too
-            let outside = self.outside_mounts().into_iter();
-            mounts.extend(outside.filter_map(|mount| {
-                Some(Mount {
-                    to: as_seen_from(&shown_at, root, &mount.from)?,
-                    ..mount
-                })
-            }));
+        if shown_at != root {
+            mounts.splice(..0, self.mounts_around(copy));
         }
         let start = Start {
             environment: copy.build_name(),
             ..*start
         };
-        let mut job = self.job(shown_at.join(start.project.as_str()), &start, mounts)?;
+        let directory = shown_at.join(start.project.as_str());
+        let mut job = self.job(directory, &start, self.surroundings_mounts()?, mounts)?;
+        job.mounts = copy.earlier_siblings.over(job.mounts);
         job.env.push(("MIX_ENV".to_owned(), "test".to_owned()));
         Ok(job)
+    }
+
+    /// Returns the mounts by which `..` leads from a copy at another path to what lies beside the project.
+    fn mounts_around(&self, copy: &Copy) -> Vec<Mount> {
+        let has_links = copy.top() != copy.tree();
+        let mut mounts = Vec::from_iter(has_links.then(|| Mount::same(copy.top(), Access::Read)));
+        if !self.sandbox().can_move_mounts() {
+            return mounts;
+        }
+
+        // The links already lead to the granted folders in the repository. Those outside of it are shown a second time.
+        let (root, tree) = (&self.config.project_root, copy.tree());
+        let beside = self.outside_mounts().into_iter().filter_map(|mount| {
+            let to = as_seen_from(&tree, root, &mount.from)?;
+            let is_linked =
+                has_links && (to.starts_with(copy.top()) || copy.top().starts_with(&to));
+            (!is_linked).then_some(Mount { to, ..mount })
+        });
+        mounts.extend(beside);
+        mounts
     }
 
     /// After a run that failed because a dependency writes into its own folder: gives the copy dependencies of its own.
@@ -407,16 +431,33 @@ impl Executor {
             .prefix(name)
             .rand_bytes(0)
             .tempdir_in(runs);
-        let copy = Copy {
+        let surroundings = self.surroundings();
+        let mut copy = Copy {
             place: place.map_err(failed)?,
             purpose,
             has_dependencies: false.into(),
             is_new: (overlay.is_empty() || purpose == CopyPurpose::OldTests).into(),
             older_dependencies: ReplacedDependencies { tools: self }.of_tree(overlay),
+            folder: surroundings
+                .iter()
+                .map(|around| around.tree.project_folder())
+                .collect(),
+            earlier_siblings: EarlierSiblings::default(),
         };
-        fs::create_dir(copy.tree())
+        fs::create_dir_all(copy.tree())
             .and_then(|()| fs::create_dir(copy.side()))
             .map_err(failed)?;
+
+        if let Some(surroundings) = &surroundings {
+            if copy.is_elsewhere() || !self.sandbox().can_move_mounts() {
+                surroundings.link_siblings(&copy.top()).map_err(failed)?;
+            } else {
+                let store = copy.place.path().join("siblings");
+                copy.earlier_siblings =
+                    EarlierSiblings::write(surroundings, overlay, &store).map_err(failed)?;
+            }
+        }
+
         let root = self.workspace.project();
         let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(LEFT_OUT))?;
         if found.truncated || found.files.len() > COPY_FILES_MAX {

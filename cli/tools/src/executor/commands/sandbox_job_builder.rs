@@ -70,8 +70,8 @@ impl Executor {
         let hidden = root.hidden().filter(|directory| directory.is_dir());
         mounts.extend(hidden.map(|directory| Mount::same(directory, Access::Hidden)));
         let directory = root.location().join(start.project.as_str());
-        self.git()
-            .with_ignore_rules(self.job(directory, start, mounts)?)
+        let job = self.job(directory, start, self.surroundings_mounts()?, mounts)?;
+        self.git().with_ignore_rules(job)
     }
 
     fn ignores_tmp(&self) -> bool {
@@ -85,10 +85,13 @@ impl Executor {
     }
 
     /// A job with the given mounts besides the toolchain, the build directory, the Mix home and what may be read outside.
+    ///
+    /// Every other mount covers those of the `surroundings`.
     pub(super) fn job(
         &self,
         directory: PathBuf,
         start: &Start<'_>,
+        surroundings: Vec<Mount>,
         project: Vec<Mount>,
     ) -> Result<Job> {
         self.check_prefix()?;
@@ -103,7 +106,8 @@ impl Executor {
             .into_iter()
             .chain(self.link_into_home())
             .chain(self.history(start.project));
-        let mut mounts: Vec<Mount> = lent.map(|it| Mount::same(it, Access::Read)).collect();
+        let mut mounts = surroundings;
+        mounts.extend(lent.map(|directory| Mount::same(directory, Access::Read)));
         mounts.extend(self.outside_mounts());
         let withheld = self.hex_keys();
         if self.sandbox().tier() != Tier::Bubblewrap {
@@ -145,7 +149,7 @@ impl Executor {
         start: &Start<'_>,
         lent: Vec<Mount>,
     ) -> Result<Job> {
-        let mut job = self.job(directory, start, lent)?;
+        let mut job = self.job(directory, start, Vec::new(), lent)?;
         job.services.clear();
         job.env.retain(|(name, _)| name == "PATH");
         Ok(job)
@@ -234,7 +238,7 @@ impl Executor {
     }
 
     /// None of them holds the project or the state: a home directory is never lent whole.
-    fn toolchain_directories(&self) -> Vec<PathBuf> {
+    pub(super) fn toolchain_directories(&self) -> Vec<PathBuf> {
         let kept = [&self.config.state_dir, &self.config.project_root];
         let found = self.toolchain().into_iter();
         let all = found.flat_map(|it| it.directories.iter().chain(it.places.values()));
@@ -284,7 +288,7 @@ impl Executor {
         git_directories(&self.config.project_root, home.as_deref())
     }
 
-    /// For dependencies by `path:`; commands write there no more than in the toolchain.
+    /// Returns the mounts for the folders of `read_outside`. Commands cannot write there.
     pub(super) fn outside_mounts(&self) -> Vec<Mount> {
         let outside = self.workspace.outside();
         let mut mounts: Vec<Mount> = outside

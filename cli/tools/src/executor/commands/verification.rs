@@ -3,6 +3,7 @@
 mod existing_tests;
 mod formatted_plan;
 mod ignored_files;
+mod outside_files;
 mod project_files;
 mod sandbox_runner;
 mod turn_memory;

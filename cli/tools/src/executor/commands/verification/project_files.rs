@@ -5,6 +5,7 @@ use std::{fs, path::Path};
 use aiex_project::{Root, WalkFilter, WorkspacePath, digest::parts_hash, listing::names, walk};
 use aiex_verify::{
     inputs::{FileHashes, hash},
+    outside_files::SURROUNDINGS,
     test_map::TestMap,
 };
 
@@ -29,6 +30,9 @@ impl Executor {
                 hash(project.read_link(path)?.as_os_str().as_encoded_bytes()),
             ))
         });
+        let around = self
+            .surroundings_stamp()
+            .filter(|_| !found.files.is_empty());
         let mut read = self.read_files();
         found
             .files
@@ -40,6 +44,7 @@ impl Executor {
                 ))
             })
             .chain(links)
+            .chain(around.map(|stamp| (SURROUNDINGS.to_owned(), stamp)))
             .collect()
     }
 

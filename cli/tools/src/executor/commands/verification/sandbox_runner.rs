@@ -13,7 +13,7 @@ use aiex_checkpoints::{BaseTree, Overlay};
 use aiex_contract::{StepStatus, TestStandings, VerdictStep};
 use aiex_project::{
     FileRules, Lock, Root, Workspace, WorkspacePath,
-    clock::{Stopwatch, today_s},
+    clock::{Stopwatch, today_ms, today_s},
     listing::signature,
 };
 use aiex_sandbox::{Finished, Grant};
@@ -22,12 +22,14 @@ use aiex_verify::{
     beam::CompiledModule,
     inputs::{FileHashes, IgnoredFiles},
     obstacles::{Blocked, HostMachine},
+    outside_files::OutsideFiles,
     tally::Tally,
 };
 
 use super::{
     super::{planted_files::PlantedFileGuard, project_check, project_copy::Copy},
     ignored_files::IgnoredOnDisk,
+    outside_files::OutsideOnDisk,
     project_files::hash_of_dependencies,
 };
 use crate::{Executor, access_log::AccessLog};
@@ -107,6 +109,15 @@ impl Runner for SandboxRunner<'_> {
 
     fn ignored_files(&self) -> Rc<dyn IgnoredFiles> {
         Rc::new(IgnoredOnDisk::new(&self.tools))
+    }
+
+    fn outside_files(&self) -> Rc<dyn OutsideFiles> {
+        let began_unix_ms = today_ms() - self.attempt_began.get().elapsed_ms().cast_signed();
+        Rc::new(OutsideOnDisk::new(
+            &self.tools,
+            self.root_in_vm(),
+            began_unix_ms,
+        ))
     }
 
     fn uncommitted_changes(&self, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FileChange> {

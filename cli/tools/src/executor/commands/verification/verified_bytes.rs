@@ -81,13 +81,10 @@ impl Executor {
             .ignored
             .iter()
             .filter(|it| it.as_str().ends_with(".exs"));
-        Some(signature(
-            found
-                .files
-                .iter()
-                .chain(ignored)
-                .map(|it| root.location().join(it.as_str())),
-        ))
+        let files = found.files.iter().chain(ignored);
+        let own = signature(files.map(|path| root.location().join(path.as_str())));
+
+        Some(format!("{own} {:?}", self.surroundings_stamp()))
     }
 
     /// `paths` are all that it covered.
