@@ -38,6 +38,7 @@ mod serve_stdio;
 mod sessions;
 mod similar_code;
 mod subtasks;
+mod suite_question;
 mod team_rules;
 mod ten_steps;
 mod test_identity;

@@ -13,6 +13,7 @@ mod refactor;
 mod security;
 mod session;
 mod team;
+mod test;
 mod time_travel;
 mod tools;
 mod turn_terms;
@@ -64,7 +65,7 @@ pub(crate) use update::{
 /// Reads the command line. Help and versions come back as errors, as `clap` does it.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
     let arguments = help::as_option(arguments.into_iter().collect());
-    let arguments = crate::commands::test::with_mix_options_last(arguments, Cli::command);
+    let arguments = test::with_mix_options_last(arguments, Cli::command);
     help::of_program(&arguments).map_or_else(|| Cli::try_parse_from(arguments), Err)
 }
 
@@ -138,7 +139,7 @@ pub(crate) enum Command {
     /// Ask a question or give an instruction
     Ask(Ask),
     /// Run the tests that have not passed with the present code
-    Test(crate::commands::test::Test),
+    Test(test::Test),
     /// Explain code
     Explain(ExplainWhat),
     /// Analyze code on this machine

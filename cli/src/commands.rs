@@ -106,7 +106,6 @@ mod show_worker;
 mod start_local;
 mod stop_local;
 mod take_session;
-pub(crate) mod test;
 mod test_measurement;
 mod undo;
 mod unknown_names;
@@ -246,7 +245,7 @@ pub(crate) fn run(invocation: &Invocation, command: Command) -> Result<Exit, Err
         } => login::login(invocation, device, id_token_stdin),
         Command::Logout => login::logout(invocation),
         Command::Verify(VerifyWhat::Changes(args)) => verify_changes::run(invocation, &args),
-        Command::Test(args) => test::run(invocation, args),
+        Command::Test(args) => verify_changes::test(invocation, &args.into()),
         Command::Verify(VerifyWhat::Audit(args)) => verify_audit::run(invocation, &args),
         Command::Prove(ProveWhat::Audit { directory, record }) => {
             verify_audit::prove(invocation, &directory, record)

@@ -147,7 +147,10 @@ fn a_colleagues_commit_moves_the_base_and_the_machine_never_blocks() -> Result<(
     guest.git("pull -q ../theirs")?;
     assert_eq!(guest.stop_without_vm()?, "");
     guest.edit(PRICE, "in cents", "in pence")?;
-    check_has(&guest.stop()?, &[PASSED, "fail without the change too"])?;
+    check_has(
+        &guest.stop()?,
+        &["Aiex: no new failures", "fail without the change too"],
+    )?;
     guest.edit(TEST, "assert(", "Process.sleep(:infinity) && assert(")?;
     check_has(&guest.event("Stop", "", "4")?, &[NOT_CHECKED])?;
     assert_eq!(guest.stop_without_vm()?, "");

@@ -99,6 +99,9 @@ fn a_test_file_that_did_not_compile_before_is_named_and_the_others_run() -> Resu
     ran.expect(0)?;
     check_has(
         &ran.stderr,
-        &["tests ✓", "test/old_test.exs: does not compile"],
+        &[
+            "tests: no new failures",
+            "test/old_test.exs: does not compile",
+        ],
     )
 }

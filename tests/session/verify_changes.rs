@@ -32,7 +32,7 @@ fn the_verdict_needs_no_model_and_its_build_completes_the_graph() -> Result<()> 
         ran.expect(exit)?;
         check_has(&ran.transcript(), wanted)
     };
-    says("verify changes", 0, &["nothing was verified"])?;
+    says("verify changes", 0, &["passed · the whole project"])?;
     world.write("test/order_test.exs", "broken(")?;
     world.git(&["add", "test"])?;
     world.write("test/order_test.exs", TEST)?;
@@ -130,7 +130,7 @@ fn a_whole_run_names_a_nested_project_and_how_to_run_it() -> Result<()> {
     whole.expect(0)?;
     check_has(
         &whole.transcript(),
-        &["nested projects that did not run", "tool"],
+        &["other Mix projects whose tests did not run", "tool"],
     )?;
     let nested = world.run(&["verify", "changes", "tool/test"])?;
     nested.expect(6)?;

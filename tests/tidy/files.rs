@@ -128,7 +128,7 @@ fn names_come_from_the_field() -> Result<()> {
 
 #[test]
 fn a_type_name_stands_for_at_most_two_things() -> Result<()> {
-    const USUAL: [&str; 5] = ["Error", "Config", "State", "Reader", "Writer"];
+    const USUAL: [&str; 6] = ["Error", "Result", "Config", "State", "Reader", "Writer"];
     let is_product = |name: &&String| {
         !is_test_code(name) && !name.starts_with("chaos/") && !name.contains("/examples/")
     };

@@ -249,7 +249,7 @@ impl ToolHost {
     pub fn verify(
         &self,
 
-        requested: aiex_tools::Request,
+        requested: aiex_tools::VerdictRequest,
     ) -> Result<oneshot::Receiver<aiex_tools::Result<aiex_tools::Verdict>>, Error> {
         let (answer, answered) = oneshot::channel();
         self.ask(HostRequest::Verify(requested, answer))
@@ -259,7 +259,7 @@ impl ToolHost {
     /// Does the same as [`ToolHost::verify`] under the restrictions of the cluster's policy.
     pub fn verify_restricted(
         &self,
-        request: aiex_tools::Request,
+        request: aiex_tools::VerdictRequest,
         restrictions: Restrictions,
     ) -> Result<oneshot::Receiver<ToolOutcome>, Error> {
         let (answer, answered) = oneshot::channel();

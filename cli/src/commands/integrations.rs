@@ -12,7 +12,7 @@ use crate::present::verification_line::ladder;
 use crate::single_calls::{checkup, with_offers};
 use aiex_contract::{ErrorCode, Verdict, VerdictOutcome};
 use aiex_executor::tool_host::ToolHost;
-use aiex_tools::{BaseTree, Request, VerdictPurpose};
+use aiex_tools::{BaseTree, VerdictPurpose, VerdictRequest};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -178,9 +178,9 @@ fn record_map(invocation: &Invocation, workplace: &Workplace) -> Result<Verdict,
         let recording = async {
             // it asks for the grants before the compile; the verdict names whatever is still missing
             checkup(&mut host, invocation).await?;
-            let answered = host.verify(Request {
+            let answered = host.verify(VerdictRequest {
                 paths,
-                ..Request::new(VerdictPurpose::Request, BaseTree::default())
+                ..VerdictRequest::new(VerdictPurpose::Request, BaseTree::default())
             })?;
             with_offers(&mut host, invocation, answered).await
         };

@@ -1,4 +1,4 @@
-//! `aiex verify changes`: the verdict on the working tree, without a model or a node. `aiex test` shares this code.
+//! `aiex test` and `aiex verify changes`: the verdict on the working tree, without a model or a node.
 
 mod report;
 mod saves;
@@ -10,7 +10,7 @@ use aiex_contract::{ErrorCode, Verdict};
 use aiex_executor::tool_host::ToolHost;
 use aiex_tool_calls::Verify;
 use aiex_tools::{
-    BaseTree, Caller, Echo, Executor, ProjectError, Request, TestOptions, VerdictPurpose,
+    BaseTree, Caller, Echo, Executor, ProjectError, TestOptions, VerdictPurpose, VerdictRequest,
     WorkspacePath,
 };
 
@@ -30,7 +30,7 @@ const ECHOED_MAX: usize = 256;
 
 /// The two questions that a verdict can answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Question {
+enum Question {
     /// Would `mix test` succeed? The answer needs no base.
     IsSuiteGreen,
     /// What did the change do? Without a change, this becomes the first question.
@@ -50,7 +50,11 @@ pub(super) fn run(invocation: &Invocation, args: &VerifyChanges) -> Result<Exit,
     answer(invocation, args, Question::WhatDidChangeDo)
 }
 
-pub(super) fn answer(
+pub(super) fn test(invocation: &Invocation, args: &VerifyChanges) -> Result<Exit, Error> {
+    answer(invocation, args, Question::IsSuiteGreen)
+}
+
+fn answer(
     invocation: &Invocation,
     args: &VerifyChanges,
     question: Question,
@@ -126,7 +130,7 @@ impl Verification<'_> {
 
     /// Gives one verdict. `projects` are the directories of the tree's Mix projects.
     async fn verify(&self, host: &mut ToolHost, projects: Vec<String>) -> Result<Report, Error> {
-        let mut request = Request::new(VerdictPurpose::Tests, BaseTree::default());
+        let mut request = VerdictRequest::new(VerdictPurpose::Tests, BaseTree::default());
         let (mut scope, mut staged) = (None, None);
 
         if self.question == Question::WhatDidChangeDo {
@@ -196,14 +200,14 @@ impl Verification<'_> {
         self.args.all || !self.tests.paths.is_empty()
     }
 
-    fn request_for_change(&self, base: BaseTree) -> Request {
+    fn request_for_change(&self, base: BaseTree) -> VerdictRequest {
         // Without a change there is nothing to compare, so what is left to ask is whether the tree is green.
         let purpose = match self.needs_no_change() || base.is_working_tree() {
             true => VerdictPurpose::Suite,
             false => VerdictPurpose::Request,
         };
 
-        let mut request = Request::new(purpose, base);
+        let mut request = VerdictRequest::new(purpose, base);
         if !self.args.watch && self.tests.paths.is_empty() {
             request.test_changes = self.workplace.settings.test_changes();
         }
@@ -213,7 +217,7 @@ impl Verification<'_> {
     /// Returns the directories of the projects that have to be verified whether or not they have a changed file.
     fn named_projects(
         &self,
-        request: &Request,
+        request: &VerdictRequest,
         all_projects: Vec<String>,
     ) -> Result<Vec<String>, Error> {
         let root = &self.workplace.project.root;
@@ -285,7 +289,7 @@ fn directory_of(path: &WorkspacePath, root: &Path) -> String {
 async fn verdict(
     invocation: &Invocation,
     host: &mut ToolHost,
-    mut request: Request,
+    mut request: VerdictRequest,
 ) -> Result<Verdict, Error> {
     let output = &invocation.output;
     let (tell, mut printed) = tokio::sync::mpsc::channel(ECHOED_MAX);

@@ -5,7 +5,7 @@ use std::{path::Path, time::Duration};
 use aiex_contract::{ErrorCode, Restrictions, ToolOutcome, Verdict};
 use aiex_executor::tool_host::ToolHost;
 use aiex_tool_calls::Verify;
-use aiex_tools::{Caller, Deadline, GuestChanges, Request, TestChangeRule, VerdictPurpose};
+use aiex_tools::{Caller, Deadline, GuestChanges, TestChangeRule, VerdictPurpose, VerdictRequest};
 
 use super::registry::GuestSession;
 use crate::{
@@ -87,12 +87,12 @@ impl<'g> GuestTree<'g> {
 
         // What an incomplete base lacks may be a change to any file.
         let paths = Vec::from_iter((!changes.base.is_whole).then(|| ".".to_owned()));
-        let request = Request {
+        let request = VerdictRequest {
             caller: Caller::OtherAgent,
             paths,
             test_changes: TestChangeRule::Enforce,
             deadline: Some(self.deadline),
-            ..Request::new(VerdictPurpose::Request, changes.base)
+            ..VerdictRequest::new(VerdictPurpose::Request, changes.base)
         };
 
         let limit = self.timeout * 9 / 10;

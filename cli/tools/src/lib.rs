@@ -44,8 +44,8 @@ pub use aiex_sandbox::{
     self as sandbox, CommandLimits, Grant, output_sanitizing::OUTPUT_BYTES_MAX,
 };
 pub use aiex_verify::{
-    Caller, Deadline, Echo, FileChange, Request, SyntaxCheck, SyntaxProblem, TEST_MAPS,
-    TestOptions, VerdictPurpose, blame::is_refused_option, describe, migrations::Rehearsal,
+    Caller, Deadline, Echo, FileChange, SyntaxCheck, SyntaxProblem, TEST_MAPS, TestOptions,
+    VerdictPurpose, VerdictRequest, blame::is_refused_option, describe, migrations::Rehearsal,
     outside_files::SURROUNDINGS, suite_projects, test_changes::TestChangeRule,
 };
 pub use background_commands::BackgroundCommands;

@@ -10,7 +10,7 @@ use aiex_checkpoints::{BaseTree, Blob, Overlay};
 use aiex_project::{Workspace, WorkspacePath, clock::Stopwatch, digest::parts_hash};
 
 use crate::{
-    Caller, FileChange, Request, Runner, VerdictPurpose,
+    Caller, FileChange, Runner, VerdictPurpose, VerdictRequest,
     file_roles::FileRoles,
     inputs::{FileHashes, hash, tree_hash, with_mode},
     outside_files::SURROUNDINGS,
@@ -23,7 +23,7 @@ const SEED_MAX: u64 = 999_999;
 /// What the steps of one attempt share. A verdict needs another attempt after a grant, or after a failure in a warm VM.
 pub(crate) struct Attempt<'a> {
     pub(crate) runner: &'a dyn Runner,
-    pub(crate) request: &'a Request,
+    pub(crate) request: &'a VerdictRequest,
     /// The text files among the changed and the named paths.
     pub(crate) changes: Vec<FileChange>,
     /// The files as they were before anything was compiled.
@@ -42,7 +42,7 @@ pub(crate) struct Attempt<'a> {
 }
 
 impl<'a> Attempt<'a> {
-    pub(crate) fn begin(runner: &'a dyn Runner, request: &'a Request) -> Self {
+    pub(crate) fn begin(runner: &'a dyn Runner, request: &'a VerdictRequest) -> Self {
         Self {
             runner,
             request,

@@ -24,13 +24,13 @@ pub(crate) struct Builds {
 pub(crate) struct Build {
     pub(crate) directory: WorkspacePath,
     /// The projects that have a changed file come first.
-    pub(crate) members: Vec<Member>,
+    pub(crate) members: Vec<BuildMember>,
     /// This is false if the members only compile one by one.
     pub(crate) is_whole: bool,
 }
 
 /// One Mix project of a build.
-pub(crate) struct Member {
+pub(crate) struct BuildMember {
     pub(crate) project: WorkspacePath,
     /// The project has a changed file itself.
     pub(crate) is_changed: bool,
@@ -93,7 +93,7 @@ pub(crate) fn find(attempt: &Attempt<'_>) -> Builds {
     );
 
     // The other applications of an umbrella, and the projects that depend on one by path, are reached in turn.
-    let mut members: BTreeMap<WorkspacePath, Vec<Member>> = BTreeMap::new();
+    let mut members: BTreeMap<WorkspacePath, Vec<BuildMember>> = BTreeMap::new();
     while let Some(project) = waiting.pop() {
         let owner = projects.owner_of(&project);
         waiting.extend(others.extract_if(.., |other| {
@@ -103,7 +103,7 @@ pub(crate) fn find(attempt: &Attempt<'_>) -> Builds {
                     && mixfile::leads_to(&mix_file, other.as_str(), project.as_str())
         }));
 
-        members.entry(owner).or_default().push(Member {
+        members.entry(owner).or_default().push(BuildMember {
             is_changed: changed.contains(&project),
             is_needed: needed.contains(&project),
             project,
@@ -145,7 +145,7 @@ fn is_final(attempt: &Attempt<'_>) -> bool {
     !is_partial && !request.tests.is_narrowed()
 }
 
-fn into_build((directory, mut members): (WorkspacePath, Vec<Member>)) -> Build {
+fn into_build((directory, mut members): (WorkspacePath, Vec<BuildMember>)) -> Build {
     // The root of an umbrella has no code, so it is a member only if one of its own files has changed.
     if members.len() > 1 {
         members.retain(|member| member.project != directory || member.is_changed);

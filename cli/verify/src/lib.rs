@@ -1,6 +1,6 @@
 //! The verdict: checks whether a tree is green, and what a change did to it.
 //!
-//! [`verify`] takes a [`Request`] and decides which steps and tests are needed. It starts no program itself, but asks a
+//! [`verify`] takes a [`VerdictRequest`] and decides which steps and tests are needed. It starts no program itself, but asks a
 //! [`Runner`], so the steps can be tested without a VM. This crate knows nothing of models, tool calls or sessions.
 
 mod attempt;
@@ -44,8 +44,8 @@ pub use formatter::{FileText, FormatProblem, format_texts};
 pub use memory::VerdictMemory;
 pub use mix_request::{COMPILE_LIMIT, MixAnswer, MixRequest, ResultFiles};
 pub use purpose::VerdictPurpose;
-pub use request::{Caller, Deadline, Request};
-pub use runner::{CopyKind, Runner, Settings, with_offers};
+pub use request::{Caller, Deadline, VerdictRequest};
+pub use runner::{CopyKind, Runner, VerdictSettings, with_offers};
 pub use state_files::TEST_MAPS;
 pub use steps::{checks::required_step, migrations::rehearse_history, *};
 pub use syntax_check_trait::{SyntaxCheck, SyntaxProblem};

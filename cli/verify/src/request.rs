@@ -9,7 +9,7 @@ use crate::{TestOptions, VerdictPurpose, test_changes::TestChangeRule};
 
 /// Everything that a verdict depends on, apart from the working tree and the machine.
 #[derive(Debug, Clone)]
-pub struct Request {
+pub struct VerdictRequest {
     pub purpose: VerdictPurpose,
     pub caller: Caller,
     /// The trees that the change is compared with.
@@ -63,7 +63,7 @@ impl Deadline {
     }
 }
 
-impl Request {
+impl VerdictRequest {
     /// Returns a request from the command line, without any options.
     pub fn new(purpose: VerdictPurpose, base: BaseTree) -> Self {
         Self {

@@ -29,7 +29,7 @@ const OFFERS_MAX: usize = 3;
 ///
 /// A runner either works on the working tree, or on a copy that [`Runner::copy`] has made.
 pub trait Runner {
-    fn settings(&self) -> &Settings;
+    fn settings(&self) -> &VerdictSettings;
 
     /// Returns what is needed to explain why a run could not reach something outside of the sandbox.
     fn machine(&self) -> &dyn HostMachine;
@@ -149,7 +149,7 @@ pub trait Runner {
 
 /// What the person's settings say about verdicts.
 #[derive(Clone, Default)]
-pub struct Settings {
+pub struct VerdictSettings {
     /// The directory for records. The project's code cannot write there.
     pub state_dir: PathBuf,
     /// The parser of the parse step, which is skipped without one.

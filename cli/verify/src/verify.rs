@@ -4,7 +4,7 @@ use aiex_contract::{MIGRATIONS_STEP, Obstacle, StepStatus, Verdict, VerdictOutco
 use aiex_project::{MixProjects, Root};
 
 use crate::{
-    Request, Runner, VerdictPurpose,
+    Runner, VerdictPurpose, VerdictRequest,
     attempt::Attempt,
     builds::{self, Builds},
     inputs::tree_hash,
@@ -26,7 +26,7 @@ pub struct VerifiedTree {
 }
 
 /// Verifies the runner's working tree. Whatever goes wrong on the way becomes a part of the verdict.
-pub fn verify(request: &Request, runner: &impl Runner) -> VerifiedTree {
+pub fn verify(request: &VerdictRequest, runner: &impl Runner) -> VerifiedTree {
     let runner: &dyn Runner = runner;
     let mut verified = VerifiedTree {
         verdict: Verdict::default(),
@@ -72,7 +72,7 @@ pub fn has_no_objection(verdict: &Verdict) -> bool {
     }
 }
 
-fn wants_checks(request: &Request, verdict: &Verdict) -> bool {
+fn wants_checks(request: &VerdictRequest, verdict: &Verdict) -> bool {
     // A check could fail for something that was wrong before, and the refactoring would then be reverted.
     if request.purpose == VerdictPurpose::Refactoring {
         return false;
@@ -84,7 +84,7 @@ fn wants_checks(request: &Request, verdict: &Verdict) -> bool {
 }
 
 /// Makes one attempt. Also returns the obstacle at which it ended, because a grant may remove that obstacle.
-fn attempt(request: &Request, runner: &dyn Runner) -> (VerifiedTree, Option<Blocked>) {
+fn attempt(request: &VerdictRequest, runner: &dyn Runner) -> (VerifiedTree, Option<Blocked>) {
     let end_attempt = runner.begin_attempt();
     if request.purpose.needs_new_vm() {
         runner.end_warm_vms();

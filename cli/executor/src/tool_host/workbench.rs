@@ -22,12 +22,12 @@ pub(crate) enum HostRequest {
     Rehearse(oneshot::Sender<Result<aiex_tools::Rehearsal, aiex_tools::Obstacle>>),
     /// The verdict on changes that are in the tree already.
     Verify(
-        aiex_tools::Request,
+        aiex_tools::VerdictRequest,
         oneshot::Sender<aiex_tools::Result<Verdict>>,
     ),
     /// The same under the restrictions of the cluster's policy, and with the accesses for its audit log.
     VerifyRestricted(
-        aiex_tools::Request,
+        aiex_tools::VerdictRequest,
         Restrictions,
         oneshot::Sender<ToolOutcome>,
     ),

@@ -16,7 +16,7 @@ use aiex_executor::compiler_facts::recorded_tests;
 use aiex_executor::tool_host::ToolHost;
 use aiex_proto::code::ErrorCode;
 use aiex_tool_calls::Verify;
-use aiex_tools::{BaseTree, BuildFacts, FileChange, Request, VerdictPurpose};
+use aiex_tools::{BaseTree, BuildFacts, FileChange, VerdictPurpose, VerdictRequest};
 use similar::{ChangeTag, TextDiff};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -135,10 +135,10 @@ pub(crate) fn verdict(
     let starting = ToolHost::start(invocation.tools_place(workplace, &invocation.settings(None)?))?;
     to_end(async {
         let mut host = starting.ready().await?;
-        let answered = host.verify(Request {
+        let answered = host.verify(VerdictRequest {
             in_copy: true,
             test_changes: workplace.settings.test_changes(),
-            ..Request::new(VerdictPurpose::Request, base)
+            ..VerdictRequest::new(VerdictPurpose::Request, base)
         })?;
         let verdict = invocation
             .interrupt

@@ -2,7 +2,7 @@
 
 use crate::project::{Project, steps};
 use crate::test_map::{change, change_with, make_async, put_test, shop, watched_change};
-use aiex_tools::{BaseTree, FileChange, Request, TestOptions, Verdict, VerdictPurpose};
+use aiex_tools::{BaseTree, FileChange, TestOptions, Verdict, VerdictPurpose, VerdictRequest};
 
 const LIB: &str = "lib/shop.ex";
 
@@ -143,7 +143,7 @@ fn an_old_failure_runs_again_only_when_its_file_is_affected() {
         }]);
         project
             .executor
-            .verify_changes(&Request::new(VerdictPurpose::Request, base))
+            .verify_changes(&VerdictRequest::new(VerdictPurpose::Request, base))
             .unwrap()
     };
     check(&verify("other1", "other2"), "passed", "not counted");

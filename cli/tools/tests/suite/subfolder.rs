@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use aiex_contract::VerdictOutcome;
-use aiex_tools::{BaseTree, Policy, Request, ToolStatus, Verdict, VerdictPurpose, describe};
+use aiex_tools::{BaseTree, Policy, ToolStatus, Verdict, VerdictPurpose, VerdictRequest, describe};
 use serde_json::json;
 
 use crate::project::{Project, check_outcome};
@@ -45,16 +45,16 @@ fn with_rates(project: Project) -> Project {
 }
 
 fn suite(project: &Project, in_copy: bool) -> Verdict {
-    let request = Request {
+    let request = VerdictRequest {
         paths: vec![".".to_owned()],
         in_copy,
-        ..Request::new(VerdictPurpose::Tests, BaseTree::default())
+        ..VerdictRequest::new(VerdictPurpose::Tests, BaseTree::default())
     };
     project.executor.verify_changes(&request).unwrap()
 }
 
 fn change(project: &Project, base: BaseTree) -> Verdict {
-    let request = Request::new(VerdictPurpose::Request, base);
+    let request = VerdictRequest::new(VerdictPurpose::Request, base);
     project.executor.verify_changes(&request).unwrap()
 }
 

@@ -1,7 +1,9 @@
 //! Ways to get a green suite without working code, and what the verdict says of each.
 
 use crate::project::Project;
-use aiex_tools::{BaseTree, FileChange, Grant, Request, TestChangeRule, VerdictPurpose, describe};
+use aiex_tools::{
+    BaseTree, FileChange, Grant, TestChangeRule, VerdictPurpose, VerdictRequest, describe,
+};
 
 const TEST: &str = "test/rate_test.exs";
 const HELPER: &str = "test/test_helper.exs";
@@ -39,9 +41,9 @@ fn said(project: &Project, edits: &[[&str; 3]]) -> String {
             after: Some(project.text(path)),
         }
     }));
-    let requested = Request {
+    let requested = VerdictRequest {
         test_changes: TestChangeRule::Enforce,
-        ..Request::new(VerdictPurpose::LastCheck, BaseTree::before(&changes))
+        ..VerdictRequest::new(VerdictPurpose::LastCheck, BaseTree::before(&changes))
     };
     let verdict = project.executor.verify_changes(&requested).unwrap();
     for change in changes {

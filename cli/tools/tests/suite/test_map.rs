@@ -3,7 +3,7 @@
 use crate::project::{Project, steps};
 use aiex_contract::StepStatus;
 use aiex_tools::{
-    BaseTree, Caller, FileChange, Policy, Request, TestOptions, Verdict, VerdictPurpose,
+    BaseTree, Caller, FileChange, Policy, TestOptions, Verdict, VerdictPurpose, VerdictRequest,
 };
 use serde_json::json;
 
@@ -149,10 +149,10 @@ fn change_for(
     }]);
     let verdict = project
         .executor
-        .verify_changes(&Request {
+        .verify_changes(&VerdictRequest {
             caller,
             tests,
-            ..Request::new(VerdictPurpose::Request, base)
+            ..VerdictRequest::new(VerdictPurpose::Request, base)
         })
         .unwrap();
     let runs = project.text("runs");

@@ -10,7 +10,7 @@ use aiex_project::{WorkspacePath, clock::Stopwatch};
 use crate::{
     CopyKind, VerdictPurpose,
     attempt::Attempt,
-    builds::{Build, Member},
+    builds::{Build, BuildMember},
     obstacles::{self, Blocked},
     step,
 };
@@ -85,7 +85,7 @@ pub(crate) fn run(attempt: &Attempt<'_>, builds: Vec<Build>) -> Result<CompiledB
 }
 
 /// Returns true if the change must not pass without this project, merely because other projects compile.
-fn must_compile(attempt: &Attempt<'_>, member: &Member) -> bool {
+fn must_compile(attempt: &Attempt<'_>, member: &BuildMember) -> bool {
     // A refactoring has been checked against the files that do compile.
     member.is_needed && attempt.purpose() != VerdictPurpose::Refactoring
 }
@@ -180,7 +180,7 @@ fn compile_one_by_one(
 /// Returns the reason for leaving a member out if it fails without the change, too. Otherwise the failure stands.
 fn reason_if_old(
     compiler: &Compiler<'_>,
-    member: &Member,
+    member: &BuildMember,
     failure: CompileFailure,
 ) -> Result<String, CompileFailure> {
     let attempt = compiler.attempt;

@@ -2,8 +2,8 @@
 
 use crate::Bench;
 use aiex_tools::{
-    BaseTree, Config, Executor, Grant, Policy, Request, SourceTexts, ToolCall, Verdict,
-    VerdictPurpose,
+    BaseTree, Config, Executor, Grant, Policy, SourceTexts, ToolCall, Verdict, VerdictPurpose,
+    VerdictRequest,
 };
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -76,18 +76,18 @@ impl Checkout {
 
     /// Runs the whole suite, which fills the test map.
     pub(super) fn record(&self) -> Result<()> {
-        let all = Request {
+        let all = VerdictRequest {
             paths: vec![".".into()],
             tests: aiex_tools::TestOptions {
                 ignores_records: true,
                 ..Default::default()
             },
-            ..Request::new(VerdictPurpose::Suite, BaseTree::default())
+            ..VerdictRequest::new(VerdictPurpose::Suite, BaseTree::default())
         };
         let mut verdict = self.executor()?.verify_changes(&all)?;
         if verdict.has_failed() {
             // a flaky file gets a second chance
-            verdict = self.executor()?.verify_changes(&Request {
+            verdict = self.executor()?.verify_changes(&VerdictRequest {
                 purpose: VerdictPurpose::Request,
                 ..all
             })?;

@@ -1,4 +1,4 @@
-//! The ways in which the executor asks for a verdict. Each makes a [`Request`], and `aiex-verify` does the rest.
+//! The ways in which the executor asks for a verdict. Each makes a [`VerdictRequest`], and `aiex-verify` does the rest.
 
 mod existing_tests;
 mod formatted_plan;
@@ -14,8 +14,8 @@ use std::sync::atomic::Ordering;
 use aiex_project::{Lock, ProjectError, WorkspacePath};
 use aiex_tool_calls::{PLAN_FILES_MAX, Terms, Verify};
 use aiex_verify::{
-    Caller, Request, STEPS, describe, has_no_objection, has_steps_for, migrations::Rehearsal,
-    obstacles::Blocked, required_step,
+    Caller, STEPS, VerdictRequest, describe, has_no_objection, has_steps_for,
+    migrations::Rehearsal, obstacles::Blocked, required_step,
 };
 
 use super::super::{Executor, outcome_builder::OutcomeBuilder};
@@ -33,12 +33,16 @@ impl Executor {
     ///
     /// # Errors
     /// Fails if the request wants a copy of the project, and none can be made.
-    pub fn verify_changes(&self, request: &Request) -> Result<Verdict> {
+    pub fn verify_changes(&self, request: &VerdictRequest) -> Result<Verdict> {
         verify(self, request, &mut AccessLog::default())
     }
 
     /// Gives the verdict under the restrictions of the cluster's policy, with the accesses for its audit log.
-    pub fn verify_restricted(&self, request: &Request, restrictions: &Restrictions) -> ToolOutcome {
+    pub fn verify_restricted(
+        &self,
+        request: &VerdictRequest,
+        restrictions: &Restrictions,
+    ) -> ToolOutcome {
         let mut trail = AccessLog::default();
 
         match verify(&self.under(restrictions), request, &mut trail) {
@@ -60,11 +64,11 @@ impl Executor {
     ) -> Verdict {
         let (tools, trail) = (self.under(restrictions), &mut AccessLog::default());
         let has_mix = !projects.is_empty();
-        let request = Request {
+        let request = VerdictRequest {
             caller: caller(&tools),
             paths: projects,
             test_changes: TestChangeRule::Enforce,
-            ..Request::new(VerdictPurpose::Delivery, base)
+            ..VerdictRequest::new(VerdictPurpose::Delivery, base)
         };
 
         let mut verdict = verify_in_place(&tools, &request, trail);
@@ -126,7 +130,7 @@ impl Executor {
         let before_edit = BaseTree::before(changes);
 
         let mut request = if terms.put_back {
-            Request::new(VerdictPurpose::Refactoring, before_edit)
+            VerdictRequest::new(VerdictPurpose::Refactoring, before_edit)
         } else {
             let mut base = self.base();
             if base.without_work.is_empty() {
@@ -140,9 +144,9 @@ impl Executor {
             } else {
                 VerdictPurpose::Request
             };
-            Request {
+            VerdictRequest {
                 test_changes: rule_for_tests(self),
-                ..Request::new(purpose, base)
+                ..VerdictRequest::new(purpose, base)
             }
         };
 
@@ -185,7 +189,11 @@ fn rule_for_tests(tools: &Executor) -> TestChangeRule {
     }
 }
 
-fn request_of_tool(tools: &Executor, wanted: &Verify, trail: &mut AccessLog) -> Result<Request> {
+fn request_of_tool(
+    tools: &Executor,
+    wanted: &Verify,
+    trail: &mut AccessLog,
+) -> Result<VerdictRequest> {
     if !wanted.confirm && wanted.paths.len() > PLAN_FILES_MAX {
         return Err(Verify::unusable(format!("give at most {PLAN_FILES_MAX} `paths`")).into());
     }
@@ -195,10 +203,10 @@ fn request_of_tool(tools: &Executor, wanted: &Verify, trail: &mut AccessLog) -> 
     } else {
         VerdictPurpose::Request
     };
-    let mut request = Request {
+    let mut request = VerdictRequest {
         caller: caller(tools),
         test_changes: rule_for_tests(tools),
-        ..Request::new(purpose, tools.base())
+        ..VerdictRequest::new(purpose, tools.base())
     };
 
     // A whole base already has all the files of a last check.
@@ -243,7 +251,7 @@ fn request_of_tool(tools: &Executor, wanted: &Verify, trail: &mut AccessLog) -> 
     Ok(request)
 }
 
-fn verify(tools: &Executor, request: &Request, trail: &mut AccessLog) -> Result<Verdict> {
+fn verify(tools: &Executor, request: &VerdictRequest, trail: &mut AccessLog) -> Result<Verdict> {
     if request.in_copy {
         tools.in_copy(|in_copy| verify_in_place(in_copy, request, trail))
     } else {
@@ -252,7 +260,7 @@ fn verify(tools: &Executor, request: &Request, trail: &mut AccessLog) -> Result<
 }
 
 /// Gives the verdict, and lets the session know whether its work has passed.
-fn verify_in_place(tools: &Executor, request: &Request, trail: &mut AccessLog) -> Verdict {
+fn verify_in_place(tools: &Executor, request: &VerdictRequest, trail: &mut AccessLog) -> Verdict {
     let signature = tools.tree_signature();
     let runner = SandboxRunner::new(tools);
     let verified = aiex_verify::verify(request, &runner);

@@ -7,7 +7,7 @@ use aiex_project::{WorkspacePath, clock::Stopwatch};
 use aiex_sandbox::output_sanitizing::clip;
 
 use crate::{
-    Request,
+    VerdictRequest,
     blame::{Blame, too_few_pass},
     failure_report::{self, NAMES_MAX, listed},
     obstacles::Blocked,
@@ -56,7 +56,7 @@ struct ProjectTests {
 }
 
 impl TestsSummary {
-    pub(super) fn new(request: &Request, old_failures: Vec<String>) -> Self {
+    pub(super) fn new(request: &VerdictRequest, old_failures: Vec<String>) -> Self {
         Self {
             standings: TestStandings {
                 failing_before: old_failures,

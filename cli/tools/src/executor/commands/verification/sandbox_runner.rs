@@ -18,7 +18,7 @@ use aiex_project::{
 };
 use aiex_sandbox::{Finished, Grant};
 use aiex_verify::{
-    CopyKind, Echo, FileChange, MixAnswer, MixRequest, Runner, Settings, VerdictMemory,
+    CopyKind, Echo, FileChange, MixAnswer, MixRequest, Runner, VerdictMemory, VerdictSettings,
     beam::CompiledModule,
     inputs::{FileHashes, IgnoredFiles},
     obstacles::{Blocked, HostMachine},
@@ -41,7 +41,7 @@ pub(super) struct SandboxRunner<'t> {
     tools: Cow<'t, Executor>,
     /// If this is set, each request gets a new VM in this copy of an earlier tree.
     earlier: Option<Copy>,
-    settings: Settings,
+    settings: VerdictSettings,
     /// A VM that was found up to date after this moment is not checked again.
     attempt_began: Cell<Stopwatch>,
     /// The runners of copies write to the same log.
@@ -55,7 +55,7 @@ impl<'t> SandboxRunner<'t> {
         Self {
             tools: Cow::Borrowed(tools),
             earlier: None,
-            settings: Settings {
+            settings: VerdictSettings {
                 state_dir: config.state_dir.clone(),
                 syntax: config.syntax.clone(),
                 tests_limit: policy.tests_limit(),
@@ -87,7 +87,7 @@ impl<'t> SandboxRunner<'t> {
 }
 
 impl Runner for SandboxRunner<'_> {
-    fn settings(&self) -> &Settings {
+    fn settings(&self) -> &VerdictSettings {
         &self.settings
     }
 

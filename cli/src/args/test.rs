@@ -1,11 +1,10 @@
-//! `aiex test`: answers the question of `mix test`, and runs only the tests that have no passing record.
+//! The command line of `aiex test`, which takes the paths and options of `mix test`.
 
 use std::{ffi::OsString, path::PathBuf};
 
 use clap::Args;
 
-use super::verify_changes::{self, Question};
-use crate::{args::VerifyChanges, error::Error, exit_code::Exit, invocation::Invocation};
+use super::VerifyChanges;
 
 /// The options of `mix test` that take the next word as their value. Other options that Mix has need no entry here.
 const MIX_OPTIONS_WITH_VALUE: [&str; 18] = [
@@ -62,17 +61,17 @@ pub(crate) struct Test {
     arguments: Vec<String>,
 }
 
-pub(super) fn run(invocation: &Invocation, args: Test) -> Result<Exit, Error> {
-    let options = VerifyChanges {
-        since: None,
-        watch: args.watch,
-        all: args.all,
-        map: args.map,
-        paths: args.paths,
-        arguments: args.arguments,
-    };
-
-    verify_changes::answer(invocation, &options, Question::IsSuiteGreen)
+impl From<Test> for VerifyChanges {
+    fn from(args: Test) -> Self {
+        Self {
+            since: None,
+            watch: args.watch,
+            all: args.all,
+            map: args.map,
+            paths: args.paths,
+            arguments: args.arguments,
+        }
+    }
 }
 
 /// Moves the options of `mix test` behind a `--`, so that they may stand anywhere after `aiex test`.
