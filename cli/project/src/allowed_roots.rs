@@ -1,4 +1,6 @@
-//! The project root plus the allowed outside directories: turns a path text into a root and a path in it.
+//! Resolves the text of a path to one of the directories that the file tools may reach, and to a path inside it.
+//!
+//! Those directories are the project root, the allowed directories outside it, and the session's scratch directory.
 
 use std::{
     path::{Path, PathBuf},
@@ -12,7 +14,7 @@ use crate::{
     path::WorkspacePath,
 };
 
-/// One allowed place outside the project.
+/// A directory outside the project that the settings allow the tools to reach.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OutsideDirectory {
@@ -21,32 +23,34 @@ pub struct OutsideDirectory {
     pub writable: bool,
 }
 
-/// What paths in the session's scratch directory begin with.
+/// The prefix that marks a path as lying in the session's scratch directory.
 pub const SCRATCH: &str = "$SCRATCH/";
 
-/// All directories the file tools reach.
+/// All the directories that the file tools can reach.
 #[derive(Debug, Clone)]
 pub struct Workspace {
     project: Root,
     outside: Vec<Root>,
-    /// Known when a turn begins.
+    /// The session's scratch directory. It is set when the first turn begins, and all clones share it.
     scratch: Arc<OnceLock<Root>>,
 }
 
-/// A path text, resolved to the root it lies beneath.
+/// A path together with the root that it lies beneath.
 #[derive(Debug, Clone)]
 pub struct ResolvedPath<'w> {
     pub root: &'w Root,
     pub path: WorkspacePath,
-    /// As shown to people: relative for the project, absolute for outside directories.
+    /// The path as messages show it. It is relative in the project, absolute in an outside directory, and begins with
+    /// [`SCRATCH`] in the scratch directory.
     pub shown: String,
 }
 
 impl Workspace {
-    /// Opens the project root and every outside directory that exists.
+    /// Opens the project root and every outside directory. Paths in the `hidden` directories are refused in all of
+    /// them.
     ///
     /// # Errors
-    /// The project root must be an openable directory; so must each allowed outside directory.
+    /// Fails if the project root or one of the outside directories is missing or cannot be opened.
     pub fn open(project: &Path, outside: &[OutsideDirectory], hidden: &[PathBuf]) -> Result<Self> {
         Ok(Self {
             project: Root::open(project, true)?.without(hidden),
@@ -62,7 +66,8 @@ impl Workspace {
         })
     }
 
-    /// The same directories under other rules. An outside directory may hold the project, so it gets them too.
+    /// Returns the same directories with other file rules. An outside directory may contain the project, so the rules
+    /// apply to the outside directories too.
     pub fn under(&self, rules: &Arc<FileRules>) -> Self {
         Self {
             project: self.project.under(rules),
@@ -71,6 +76,7 @@ impl Workspace {
         }
     }
 
+    /// Opens the session's scratch directory. If a scratch directory is already set, that one stays.
     pub fn set_scratch(&self, directory: &Path) -> Result<()> {
         let root = Root::open(directory, true)?;
         self.scratch.get_or_init(|| root);
@@ -81,12 +87,12 @@ impl Workspace {
         &self.project
     }
 
-    /// Where the allowed outside directories really are.
+    /// Returns the real paths of the allowed outside directories.
     pub fn outside(&self) -> impl Iterator<Item = &Path> {
         self.outside.iter().map(Root::location)
     }
 
-    /// The hidden directories that lie in outside ones.
+    /// Returns the hidden directories that exist inside the allowed outside directories.
     pub fn hidden_outside(&self) -> impl Iterator<Item = PathBuf> {
         self.outside
             .iter()
@@ -94,9 +100,11 @@ impl Workspace {
             .filter(|directory| directory.is_dir())
     }
 
-    /// Says whether a path leads, through any links, to a directory that commands may see whole.
+    /// Returns true if commands may see the whole directory that a path leads to, after following any links. The
+    /// directory has to lie in one of the roots, and must not overlap a hidden directory.
     pub fn may_lend(&self, path: &Path) -> bool {
         let roots = || self.outside.iter().chain([&self.project]);
+
         path.canonicalize().is_ok_and(|real| {
             let overlaps = |hidden: PathBuf| hidden.starts_with(&real) || real.starts_with(&hidden);
             real.is_dir()
@@ -105,7 +113,8 @@ impl Workspace {
         })
     }
 
-    /// Resolves a path text: relative to the project, or absolute beneath an allowed directory.
+    /// Resolves the text of a path. The path may be relative to the project, begin with [`SCRATCH`], or be an absolute
+    /// path beneath the project or an allowed directory.
     pub fn place(&self, text: &str) -> Result<ResolvedPath<'_>> {
         if let Some(rest) = self.in_scratch(text) {
             let root = self
@@ -115,6 +124,8 @@ impl Workspace {
                     path: text.to_owned(),
                     reason: "only a session has $SCRATCH",
                 })?;
+
+            // The leading dot makes the rest a relative path, also when it is empty or begins with a slash.
             let path = WorkspacePath::parse(&format!("./{rest}"))?;
             return Ok(ResolvedPath {
                 root,
@@ -122,13 +133,15 @@ impl Workspace {
                 path,
             });
         }
+
         if text.starts_with('/') {
             for root in &self.outside {
-                // compared name by name, so that /data-evil is not taken for /data
+                // Paths are compared name by name, so that /data-evil is not taken for a part of /data.
                 let Ok(rest) = Path::new(text).strip_prefix(root.location()) else {
                     continue;
                 };
                 let Some(rest) = rest.to_str() else { continue };
+
                 let path = match rest {
                     "" => WorkspacePath::root(),
                     rest => WorkspacePath::parse_beneath(rest)?,
@@ -140,6 +153,7 @@ impl Workspace {
                 });
             }
         }
+
         let path = WorkspacePath::parse(self.relative(text))?;
         Ok(ResolvedPath {
             root: &self.project,
@@ -148,24 +162,32 @@ impl Workspace {
         })
     }
 
+    /// Returns the rest of a path that begins with the scratch directory, written as a variable or as its real path.
     fn in_scratch<'t>(&self, text: &'t str) -> Option<&'t str> {
         let real = self.scratch.get().and_then(|root| root.location().to_str());
         let mut rests = ["$SCRATCH", "${SCRATCH}"]
             .into_iter()
             .chain(real)
             .filter_map(|name| text.strip_prefix(name));
+
         rests.find(|rest| rest.is_empty() || rest.starts_with('/'))
     }
 
-    /// Models write a path of the project as if the project were the whole disk, or from where it really is.
+    /// Turns an absolute path that means a file of the project into a relative path, and returns any other text
+    /// unchanged.
+    ///
+    /// Models write such a path either with the project's real location, or as if the project were the whole disk.
     fn relative<'t>(&self, text: &'t str) -> &'t str {
         let Some(rest) = text.strip_prefix('/') else {
             return text;
         };
+
         let beneath = Path::new(text).strip_prefix(self.project.location()).ok();
         if let Some(beneath) = beneath.and_then(Path::to_str) {
             return if beneath.is_empty() { "." } else { beneath };
         }
+
+        // We read `/lib/a.ex` as `lib/a.ex` only if the project has an entry called `lib`.
         let first = rest.split('/').next().unwrap_or_default();
         let is_name = !matches!(first, "" | "." | "..") && !first.contains('\0');
         match is_name && self.project.location().join(first).exists() {
@@ -176,7 +198,8 @@ impl Workspace {
 }
 
 impl ResolvedPath<'_> {
-    /// Puts the shown path into an error that knows only the path beneath its root.
+    /// Checks that tools may write this path. If its root is read-only, the error names the path as it is shown,
+    /// because the root knows only the part beneath itself.
     pub fn check_writable(&self) -> Result<()> {
         match self.root.check_writable(&self.path) {
             Err(ProjectError::ReadOnly { .. }) => Err(ProjectError::ReadOnly {

@@ -1,11 +1,11 @@
-//! The crate's one reading of clocks: monotonic for durations and time limits, the wall's for the times of files.
+//! Reads the clocks: the monotonic clock for durations and time limits, and the wall clock for the times of files.
 
 use std::{
     sync::atomic::{AtomicU64, Ordering},
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
-/// A moment to measure from. A later one is greater.
+/// A moment from which time is measured. A stopwatch that started later compares as greater.
 #[derive(Debug, Clone, Copy, PartialEq, PartialOrd)]
 pub struct Stopwatch(Instant);
 
@@ -23,26 +23,27 @@ impl Stopwatch {
     }
 }
 
-/// The time on the wall.
+/// Returns the current time of the wall clock.
 pub fn today() -> SystemTime {
     SystemTime::now()
 }
 
-/// Seconds since 1970.
+/// Returns the current time in seconds since 1970.
 pub fn today_s() -> i64 {
     let since = today().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_secs()).unwrap_or_default()
 }
 
-/// A name that no other call on this machine gives: 24 hexadecimal digits.
+/// Returns a name of 24 hexadecimal digits that no other call on this machine returns.
 pub fn unique_name() -> String {
     static GIVEN: AtomicU64 = AtomicU64::new(0);
+
     let number = GIVEN.fetch_add(1, Ordering::Relaxed);
     let moment = format!("{} {number} {:?}", std::process::id(), today());
     crate::digest::content_hash(&moment)[..24].to_owned()
 }
 
-/// Milliseconds since 1970.
+/// Returns the current time in milliseconds since 1970.
 pub fn today_ms() -> i64 {
     let since = today().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or_default()

@@ -1,7 +1,7 @@
-//! A directory held by descriptor; every file operation resolves beneath it.
+//! Confines file operations to one directory, which is held open by a descriptor.
 //!
-//! A path is opened name by name with `O_NOFOLLOW`, which makes the check and the open one step, so nobody can swap a
-//! link in between. No operation here takes an absolute path or `..`.
+//! A path is opened name by name with `O_NOFOLLOW`. That makes the check and the open one step, so nobody can swap in a
+//! link between the two. No operation beneath a root accepts an absolute path or `..`.
 
 use std::{
     io::{Read, Write},
@@ -22,19 +22,19 @@ use crate::{
     path::WorkspacePath,
 };
 
-/// Largest text file a tool reads or writes, in bytes.
+/// The size in bytes of the largest text file that a tool reads whole or writes.
 pub const TEXT_BYTES_MAX: u64 = 4 << 20;
-/// Where Hex keeps a person's keys, in its home.
+/// The name of the file in Hex's home directory that holds the person's keys.
 pub const HEX_KEYS_FILE: &str = "hex.config";
-/// Bits of the mode that survive a write: set-id bits are dropped.
+/// The bits of a file's mode that survive a rewrite. The set-id bits and the sticky bit are dropped.
 const MODE_KEPT: RawMode = 0o777;
-/// How a directory on the way is opened. Linux can do without the right to list it.
+/// The flags for opening a directory that a path only passes through. On Linux this needs no permission to list it.
 #[cfg(target_os = "linux")]
 const TO_PASS: OFlags = OFlags::PATH;
 #[cfg(not(target_os = "linux"))]
 const TO_PASS: OFlags = OFlags::RDONLY;
 
-/// A text file as it was read: content, hash and what a rewrite must keep.
+/// A text file as it was read, with its hash and with the owner that a rewrite has to keep.
 #[derive(Debug, Clone)]
 pub struct TextFile {
     pub content: String,
@@ -42,7 +42,7 @@ pub struct TextFile {
     pub owner: FileOwner,
 }
 
-/// Owner and mode of a file that is about to be replaced.
+/// The owner and the mode of a file, which its replacement should get too.
 #[derive(Debug, Clone, Copy)]
 pub struct FileOwner {
     mode: RawMode,
@@ -50,25 +50,26 @@ pub struct FileOwner {
     group: u32,
 }
 
-/// One directory that tools may touch.
+/// A directory that tools may reach. Every path is resolved beneath it.
 #[derive(Debug, Clone)]
 pub struct Root {
     directory: Arc<OwnedFd>,
     location: PathBuf,
     writable: bool,
-    /// Directories beneath it that count as not there.
+    /// The directories beneath the root in which every path is refused.
     hidden: Vec<WorkspacePath>,
-    /// For a directory outside. In the project, the person is asked about such a file.
+    /// This is set for a directory outside the project. Inside the project, the person is asked about such a file
+    /// instead.
     refuses_hex_keys: bool,
-    /// What the present call may not read or write.
+    /// The rules that say which files the current call may not read or write.
     rules: Arc<FileRules>,
 }
 
 impl Root {
-    /// Opens a directory and keeps it; later renames of the path do not matter.
+    /// Opens a directory and keeps it open, so that renaming it later does not redirect any operation.
     ///
     /// # Errors
-    /// [`ProjectError::Missing`], [`ProjectError::NotDirectory`] or an I/O error.
+    /// Returns [`ProjectError::Missing`], [`ProjectError::Unreadable`], [`ProjectError::NotDirectory`] or an I/O error.
     pub fn open(location: &Path, writable: bool) -> Result<Self> {
         let shown = location.display().to_string();
         let location = location
@@ -82,9 +83,11 @@ impl Root {
                 },
                 _ => ProjectError::io(format!("resolving {shown}"), error),
             })?;
+
         let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
         let directory =
             fs::open(&location, flags, Mode::empty()).map_err(|errno| translate(errno, &shown))?;
+
         Ok(Self {
             directory: Arc::new(directory),
             rules: Arc::default(),
@@ -95,24 +98,25 @@ impl Root {
         })
     }
 
-    /// Leaves out those of the directories that lie beneath it.
+    /// Hides the given directories. Those that do not lie beneath this root are ignored.
     pub fn without(mut self, directories: &[PathBuf]) -> Self {
         let beneath = |directory: &PathBuf| {
             let inside = real_path(directory);
             let inside = inside.strip_prefix(&self.location).ok()?.to_str()?;
             WorkspacePath::parse(inside).ok()
         };
+
         self.hidden = directories.iter().filter_map(beneath).collect();
         self
     }
 
-    /// Refuses every [`HEX_KEYS_FILE`] beneath it.
+    /// Makes the root refuse every file that is called [`HEX_KEYS_FILE`].
     pub const fn without_hex_keys(mut self) -> Self {
         self.refuses_hex_keys = true;
         self
     }
 
-    /// The same directory under other rules.
+    /// Returns the same directory with other file rules.
     pub fn under(&self, rules: &Arc<FileRules>) -> Self {
         Self {
             rules: Arc::clone(rules),
@@ -120,13 +124,13 @@ impl Root {
         }
     }
 
-    /// The directories beneath it that are left out.
+    /// Returns the absolute paths of the hidden directories beneath this root.
     pub fn hidden(&self) -> impl Iterator<Item = PathBuf> {
         let hidden = self.hidden.iter();
         hidden.map(|path| self.location.join(path.as_str()))
     }
 
-    /// Where the directory was when it was opened; for display, mounts and child processes.
+    /// Returns the real path that the directory had when it was opened. Messages, mounts and child processes need it.
     pub fn location(&self) -> &Path {
         &self.location
     }
@@ -137,10 +141,10 @@ impl Root {
         file.map(|file| file.content).unwrap_or_default()
     }
 
-    /// Reads a text file whole.
+    /// Reads a whole text file.
     ///
     /// # Errors
-    /// Everything that is not a readable, regular, UTF-8 file of at most [`TEXT_BYTES_MAX`].
+    /// Fails unless the path names a readable, regular UTF-8 file of at most [`TEXT_BYTES_MAX`] bytes without a NUL.
     pub fn read_text(&self, path: &WorkspacePath) -> Result<TextFile> {
         let file = self.open_file(path)?;
         let stat = fs::fstat(&file).map_err(|errno| translate(errno, path.for_kernel()))?;
@@ -149,6 +153,8 @@ impl Root {
         if size > TEXT_BYTES_MAX {
             return Err(too_large(path, size));
         }
+
+        // The file may have grown since we asked for its size. Reading one byte past the limit reveals that.
         let mut bytes = Vec::with_capacity(usize::try_from(size).unwrap_or(0) + 1);
         std::fs::File::from(file)
             .take(TEXT_BYTES_MAX + 1)
@@ -157,6 +163,7 @@ impl Root {
         if bytes.len() as u64 > TEXT_BYTES_MAX {
             return Err(too_large(path, bytes.len() as u64));
         }
+
         let content = decode(bytes, path)?;
         Ok(TextFile {
             hash: content_hash(&content),
@@ -169,7 +176,7 @@ impl Root {
         })
     }
 
-    /// Reads a text file, or `None` when it does not exist.
+    /// Reads a text file like [`Self::read_text`], but returns `None` if the file does not exist.
     pub fn read_text_if_any(&self, path: &WorkspacePath) -> Result<Option<TextFile>> {
         match self.read_text(path) {
             Ok(file) => Ok(Some(file)),
@@ -178,15 +185,16 @@ impl Root {
         }
     }
 
-    /// Says whether something is at the path, without opening it for reading.
+    /// Returns the type of the entry at the path, without opening it or following a link.
     pub fn kind(&self, path: &WorkspacePath) -> Result<FileType> {
         Ok(FileType::from_raw_mode(self.stat(path)?.st_mode))
     }
 
-    /// Refuses a write to a place that tools must not write, before anything is prepared.
+    /// Checks that tools may write the path, so that a write can be refused before anything is prepared.
     ///
     /// # Errors
-    /// [`ProjectError::ReadOnly`], [`ProjectError::Protected`], [`ProjectError::HardLinked`], [`ProjectError::NotRegular`], [`ProjectError::Escape`].
+    /// Fails if a rule forbids the write, the root is read-only or the name is protected. It also fails if the path
+    /// passes a link, or names anything but a regular file with one hard link.
     pub fn check_writable(&self, path: &WorkspacePath) -> Result<()> {
         self.rules.check_write(&self.location.join(path.as_str()))?;
         if !self.writable {
@@ -199,6 +207,7 @@ impl Root {
                 path: path.to_string(),
             });
         }
+
         match self.stat(path) {
             Ok(stat) => {
                 require_regular(&stat, path)?;
@@ -210,15 +219,16 @@ impl Root {
                 }
                 Ok(())
             }
+            // A file that does not exist yet may be created.
             Err(ProjectError::Missing { .. }) => Ok(()),
             Err(error) => Err(error),
         }
     }
 
-    /// Replaces or creates a file in one step: temporary file, fsync, rename, fsync of the directory.
+    /// Replaces or creates a file atomically, so that a reader sees the old text or the new text and never a part.
     ///
-    /// A reader sees the old or the new text, never a part. `temporary` is a name in the same directory;
-    /// a leftover of that name from a crash is removed first.
+    /// The text goes into a file called `temporary` in the same directory. That file is synced and renamed, and then
+    /// the directory is synced. If a crash has left a file of that name behind, it is removed first.
     pub fn write_text(
         &self,
         path: &WorkspacePath,
@@ -233,11 +243,12 @@ impl Root {
                 found: "a directory",
             });
         };
+
         let directory = self.make_directory(&parent)?;
         let failed = |errno: Errno| translate(errno, path.for_kernel());
         let flags =
             OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-        // a new file gets what the umask leaves of 0666; a replaced one is closed until its mode is known
+        // A new file gets what the umask leaves of 0666. A replacement stays private until it gets the old file's mode.
         let mode = Mode::from_raw_mode(if owner.is_some() { 0o600 } else { 0o666 });
         let created = match fs::openat(&directory, temporary, flags, mode) {
             Err(Errno::EXIST) => {
@@ -246,19 +257,21 @@ impl Root {
             }
             other => other,
         };
+
         let mut file = std::fs::File::from(created.map_err(failed)?);
         let written = fill(&mut file, content, owner)
             .map_err(|error| ProjectError::io(format!("writing {path}"), error))
             .and_then(|()| fs::renameat(&directory, temporary, &directory, name).map_err(failed));
         if let Err(error) = written {
-            // the temporary is ours alone; a second failure here leaves only a protected leftover
+            // Nobody else uses the temporary file. If removing it fails too, only a file with a protected name is left.
             fs::unlinkat(&directory, temporary, AtFlags::empty()).ok();
             return Err(error);
         }
+
         fs::fsync(&directory).map_err(failed)
     }
 
-    /// What a symbolic link holds; `None` for anything else.
+    /// Returns the target of a symbolic link, or `None` if the path is not a link that can be read.
     pub fn read_link(&self, path: &WorkspacePath) -> Option<PathBuf> {
         let target = self.at_last_name(path, |directory, name| {
             fs::readlinkat(directory, name, Vec::new())
@@ -266,14 +279,15 @@ impl Root {
         Some(target.ok()?.into_string().ok()?.into())
     }
 
-    /// Makes a symbolic link, unless something has that name.
+    /// Creates a symbolic link and the directories above it, and fails if the name is taken. This does not call
+    /// [`Self::check_writable`].
     pub fn link(&self, path: &WorkspacePath, target: &Path) -> Result<()> {
         let (parent, name) = path.split_last().unwrap_or((WorkspacePath::root(), "."));
         fs::symlinkat(target, self.make_directory(&parent)?, name)
             .map_err(|errno| translate(errno, path.for_kernel()))
     }
 
-    /// Removes a file; one that is already gone is fine.
+    /// Removes a file. It is not an error if the file is already gone.
     pub fn remove_file(&self, path: &WorkspacePath) -> Result<()> {
         self.check_writable(path)?;
         let Some((parent, name)) = path.split_last() else {
@@ -282,10 +296,12 @@ impl Root {
                 found: "a directory",
             });
         };
+
         let directory = match self.open_directory(&parent) {
             Err(ProjectError::Missing { .. }) => return Ok(()),
             other => other?,
         };
+
         match fs::unlinkat(&directory, name, AtFlags::empty()) {
             Ok(()) | Err(Errno::NOENT) => {
                 fs::fsync(&directory).map_err(|errno| translate(errno, path.for_kernel()))
@@ -294,15 +310,16 @@ impl Root {
         }
     }
 
-    /// Refuses what the rules of the present call do not let it read. Opens nothing.
+    /// Fails if the rules of the current call forbid reading the path. This opens nothing.
     pub fn check_readable(&self, path: &WorkspacePath) -> Result<()> {
         self.rules.check_read(&self.location.join(path.as_str()))
     }
 
-    /// Opens a file for reading without following anything; does not block on a FIFO.
+    /// Opens a regular file for reading. This follows no link, and does not block on a FIFO.
     pub fn open_file(&self, path: &WorkspacePath) -> Result<OwnedFd> {
         self.check_readable(path)?;
-        // looked at first, because opening a device or a FIFO has effects of its own
+
+        // We check the type first, because merely opening a device or a FIFO can have effects.
         require_regular(&self.stat(path)?, path)?;
         self.open_beneath(path, OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY)
     }
@@ -312,22 +329,26 @@ impl Root {
         self.open_beneath(path, OFlags::RDONLY | OFlags::DIRECTORY)
     }
 
+    /// Opens a directory, after creating it and the directories above it if they are missing.
     fn make_directory(&self, path: &WorkspacePath) -> Result<OwnedFd> {
         match self.open_directory(path) {
             Err(ProjectError::Missing { .. }) => {}
             other => return other,
         }
+
         let Some((parent, name)) = path.split_last() else {
             return Err(ProjectError::Missing {
                 path: path.to_string(),
             });
         };
-        let holder = self.make_directory(&parent)?;
-        match fs::mkdirat(&holder, name, Mode::from_raw_mode(0o777)) {
+        let parent_directory = self.make_directory(&parent)?;
+        match fs::mkdirat(&parent_directory, name, Mode::from_raw_mode(0o777)) {
+            // Somebody else may have created the directory in the meantime.
             Ok(()) | Err(Errno::EXIST) => {}
             Err(errno) => return Err(translate(errno, path.for_kernel())),
         }
-        fs::fsync(&holder).map_err(|errno| translate(errno, path.for_kernel()))?;
+        fs::fsync(&parent_directory).map_err(|errno| translate(errno, path.for_kernel()))?;
+
         self.open_directory(path)
     }
 
@@ -341,7 +362,8 @@ impl Root {
         self.at_last_name(path, |directory, name| open_name(directory, name, flags))
     }
 
-    /// Calls `act` with the directory that holds the path's last name, and that name.
+    /// Walks down the path without following a link. Then it calls `act` with the directory that holds the last name,
+    /// and with that name.
     fn at_last_name<T>(
         &self,
         path: &WorkspacePath,
@@ -353,6 +375,7 @@ impl Root {
                 reason: "it is internal to aiex",
             });
         }
+
         let failed = |errno| translate(errno, path.for_kernel());
         let mut names = path.for_kernel().split('/');
         let last = names.next_back().unwrap_or(".");
@@ -362,9 +385,12 @@ impl Root {
                 reason: "it may hold the user's Hex keys",
             });
         }
+
+        // `WorkspacePath::child` does not check its name, so a `..` can still get this far.
         if names.clone().chain([last]).any(|name| name == "..") {
             return Err(failed(Errno::XDEV));
         }
+
         let mut reached: Option<OwnedFd> = None;
         for name in names {
             let directory = reached.as_ref().unwrap_or(&self.directory);
@@ -374,7 +400,8 @@ impl Root {
     }
 }
 
-/// A link is [`Errno::LOOP`], whatever the system calls it.
+/// Opens one entry of a directory. A symbolic link always fails with [`Errno::LOOP`], although systems differ in the
+/// error that they report for it.
 fn open_name(directory: BorrowedFd<'_>, name: &str, flags: OFlags) -> rustix::io::Result<OwnedFd> {
     let flags = flags | OFlags::CLOEXEC | OFlags::NOFOLLOW;
     retry_on_intr(|| fs::openat(directory, name, flags, Mode::empty())).map_err(|errno| {
@@ -386,17 +413,17 @@ fn open_name(directory: BorrowedFd<'_>, name: &str, flags: OFlags) -> rustix::io
     })
 }
 
-/// Opens a directory on the way.
+/// Opens a directory that a path passes through.
 fn enter(directory: BorrowedFd<'_>, name: &str) -> rustix::io::Result<OwnedFd> {
     open_name(directory, name, TO_PASS | OFlags::DIRECTORY)
 }
 
-/// The width of a link count differs between systems.
+/// Converts a link count, whose integer type differs between systems.
 fn widened(links: impl Into<u64>) -> u64 {
     links.into()
 }
 
-/// The path without symbolic links, as far as it is there.
+/// Resolves the symbolic links in the part of the path that exists, and keeps the rest as it is.
 fn real_path(path: &Path) -> PathBuf {
     let real = |above: &Path| {
         Some(
@@ -406,17 +433,20 @@ fn real_path(path: &Path) -> PathBuf {
                 .join(path.strip_prefix(above).ok()?),
         )
     };
+
     path.ancestors()
         .find_map(real)
         .unwrap_or_else(|| path.to_owned())
 }
 
+/// Writes the content, gives the file its owner and mode, and syncs it to the disk.
 fn fill(file: &mut std::fs::File, content: &str, owner: Option<FileOwner>) -> std::io::Result<()> {
     file.write_all(content.as_bytes())?;
+
     if let Some(owner) = owner {
         let stat = fs::fstat(&*file)?;
         if (stat.st_uid, stat.st_gid) != (owner.user, owner.group) {
-            // only root may give files away; for others the file simply becomes theirs
+            // Only root may give a file away. For any other user, the rewritten file becomes their own.
             let given = fs::fchown(
                 &*file,
                 Some(fs::Uid::from_raw(owner.user)),
@@ -428,9 +458,11 @@ fn fill(file: &mut std::fs::File, content: &str, owner: Option<FileOwner>) -> st
         }
         fs::fchmod(&*file, Mode::from_raw_mode(owner.mode))?;
     }
+
     file.sync_all()
 }
 
+/// Turns the bytes of a file into text. A NUL anywhere makes the file binary.
 fn decode(bytes: Vec<u8>, path: &WorkspacePath) -> Result<String> {
     if let Some(offset) = bytes.iter().position(|byte| *byte == 0) {
         return Err(ProjectError::Binary {
@@ -438,6 +470,7 @@ fn decode(bytes: Vec<u8>, path: &WorkspacePath) -> Result<String> {
             offset,
         });
     }
+
     String::from_utf8(bytes).map_err(|error| ProjectError::NotUtf8 {
         path: path.to_string(),
         offset: error.utf8_error().valid_up_to(),
@@ -458,6 +491,7 @@ fn require_regular(stat: &Stat, path: &WorkspacePath) -> Result<()> {
         FileType::CharacterDevice | FileType::BlockDevice => "a device",
         _ => "something else",
     };
+
     Err(ProjectError::NotRegular {
         path: path.to_string(),
         found,
@@ -472,6 +506,7 @@ fn too_large(path: &WorkspacePath, bytes: u64) -> ProjectError {
     }
 }
 
+/// Turns the error of a system call on `path` into the error that a person or a model reads.
 pub fn translate(errno: Errno, path: &str) -> ProjectError {
     let path = path.to_owned();
     match errno {

@@ -1,6 +1,7 @@
-//! The files of a project: paths that cannot leave it, confined reads and writes, listings, hashes and locks.
+//! This crate handles the files of a project: paths that cannot leave it, confined reads and writes, listings, hashes
+//! and locks.
 //!
-//! This crate starts no program, and knows nothing of sessions or verdicts.
+//! It starts no program, and knows nothing of sessions or verdicts.
 
 mod allowed_roots;
 mod cancellation;
@@ -20,15 +21,15 @@ mod text_stream;
 mod tree_watch;
 mod walk;
 
-pub use allowed_roots::*;
+pub use allowed_roots::{OutsideDirectory, ResolvedPath, SCRATCH, Workspace};
 pub use cancellation::Cancellation;
-pub use confined_directory::*;
+pub use confined_directory::{FileOwner, HEX_KEYS_FILE, Root, TEXT_BYTES_MAX, TextFile, translate};
 pub use error::ProjectError;
-pub use file_rules::*;
+pub use file_rules::FileRules;
 pub use lock::Lock;
 pub use mix_projects::MixProjects;
-pub use path::*;
+pub use path::{PATH_BYTES_MAX, WorkspacePath};
 pub use surroundings::*;
-pub use text_stream::*;
+pub use text_stream::TextStream;
 pub use tree_watch::TreeWatch;
-pub use walk::*;
+pub use walk::{WALK_ENTRIES_MAX, Walk, WalkFilter, walk};

@@ -1,4 +1,5 @@
-//! Advisory locks between executors of one project, in one process or several; freed by any death.
+//! Advisory file locks keep the executors of one project apart, whether they run in one process or in several. The
+//! kernel releases a lock when its process ends, also after a crash.
 
 use std::{
     fs::{File, OpenOptions},
@@ -13,22 +14,26 @@ use crate::{
     error::{ProjectError, Result},
 };
 
-/// How often a lock is tried whose wait can be cancelled: the kernel wakes for one of both only.
+/// The pause between two attempts of a wait that can be cancelled. We have to poll, because the kernel cannot wait for
+/// a lock and for a cancellation at once.
 const RETRY: Duration = Duration::from_millis(50);
 
-/// Held until dropped.
+/// An exclusive lock on a file. The lock is held until this value is dropped.
 #[derive(Debug)]
 pub struct Lock {
     _file: File,
 }
 
 impl Lock {
-    /// Waits until the lock is ours.
+    /// Waits until the lock is free, and takes it. The file is created if it does not exist.
     pub fn wait(path: &Path) -> Result<Self> {
         let file = open(path)?;
+
         loop {
             match flock(&file, FlockOperation::LockExclusive) {
                 Ok(()) => return Ok(Self { _file: file }),
+
+                // A signal interrupted the wait, so we wait again.
                 Err(rustix::io::Errno::INTR) => {}
                 Err(errno) => {
                     return Err(ProjectError::io(
@@ -40,7 +45,7 @@ impl Lock {
         }
     }
 
-    /// Waits until the lock is ours, or until that is no longer wanted.
+    /// Waits like [`Self::wait`], but fails with [`ProjectError::Cancelled`] if the wait is cancelled.
     pub fn wait_unless(path: &Path, cancelled: &Cancellation) -> Result<Self> {
         loop {
             if let Some(lock) = Self::attempt(path)? {
@@ -52,7 +57,7 @@ impl Lock {
         }
     }
 
-    /// Takes the lock if nobody has it.
+    /// Takes the lock without waiting. Returns `None` if somebody else holds it.
     pub fn attempt(path: &Path) -> Result<Option<Self>> {
         let file = open(path)?;
         match flock(&file, FlockOperation::NonBlockingLockExclusive) {

@@ -1,28 +1,30 @@
-//! What a mix.exs means for a command: whether it needs Git, and which projects it depends on.
+//! Reads from the text of a `mix.exs` whether the project needs Git, and which other projects it depends on.
 
 use aiex_graph::mix_file::read_mix_file;
 
-/// Says whether it starts Git, as for its version.
+/// Returns true if the text of a `mix.exs` appears to start Git, for example to compute the project's version.
 pub fn runs_git(mixfile: &str) -> bool {
     ["\"git\"", "\"git ", "'git "]
         .iter()
-        .any(|it| mixfile.contains(it))
+        .any(|spelling| mixfile.contains(spelling))
 }
 
-/// Says whether a dependency by `path:` leads from one directory to another; both are relative to the workspace.
+/// Returns true if the `mix.exs` of the project in `from` has a `path:` dependency on the directory `to`. Both
+/// directories are relative to the workspace.
 pub fn leads_to(mixfile: &str, from: &str, to: &str) -> bool {
     read_mix_file(mixfile)
         .path_dependencies
         .iter()
-        .any(|it| beneath(from, &it.path).is_some_and(|place| place == to))
+        .any(|dependency| beneath(from, &dependency.path).is_some_and(|place| place == to))
 }
 
-/// Follows a relative path; `None` when it leaves the workspace.
+/// Follows a relative path from the directory `from`. Returns `None` if the path is absolute or leaves the workspace.
 fn beneath(from: &str, path: &str) -> Option<String> {
     let mut names: Vec<&str> = from.split('/').filter(|name| !name.is_empty()).collect();
     if path.starts_with('/') {
         return None;
     }
+
     for name in path.split('/') {
         match name {
             "" | "." => {}

@@ -1,31 +1,32 @@
-//! Paths as the tools accept them: checked once, as text, before the kernel is asked anything.
+//! Checks the paths that tools accept. A path is checked once, as text, before the kernel is asked anything.
 //!
-//! A [`WorkspacePath`] is always relative and holds no `..`, so joining it to anything cannot climb.
-//! It is not a permission: the kernel still resolves it beneath a directory descriptor.
+//! A parsed [`WorkspacePath`] is relative and holds no `..`, so joining it to a directory cannot lead above that
+//! directory. It is not a permission: the kernel still has to resolve it beneath a directory's descriptor.
 
 use std::fmt;
 
 use crate::error::{ProjectError, Result};
 
-/// Longest path in bytes.
+/// The length in bytes of the longest path.
 pub const PATH_BYTES_MAX: usize = 4096;
-/// Longest name between two slashes in bytes; what Linux file systems allow.
+/// The length in bytes of the longest name between two slashes. Linux file systems allow no more.
 const NAME_BYTES_MAX: usize = 255;
 
-/// A checked path beneath a root, with `/` between names; empty means the root itself.
+/// A checked path beneath a root, with `/` between its names. The empty path means the root itself.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WorkspacePath(String);
 
 impl WorkspacePath {
-    /// The root itself.
+    /// Returns the path of the root itself.
     pub fn root() -> Self {
         Self(String::new())
     }
 
-    /// Checks a path text. No decoding is done: what JSON gave is the name.
+    /// Checks the text of a relative path. The text is taken literally, so no escape in it is decoded.
     ///
     /// # Errors
-    /// [`ProjectError::PathRefused`] for an empty, absolute, climbing, over-long or disguised path.
+    /// Returns [`ProjectError::PathRefused`] if the path is empty, absolute or too long, or if it contains `..` or
+    /// characters that could disguise a name.
     pub fn parse(text: &str) -> Result<Self> {
         if text.starts_with('/') {
             return Err(refused(text, "it is absolute"));
@@ -56,6 +57,7 @@ impl WorkspacePath {
         if text.contains('\\') {
             return Err(refused(text, "it contains a backslash"));
         }
+
         let mut names = Vec::new();
         for name in text.split('/') {
             match name {
@@ -70,28 +72,29 @@ impl WorkspacePath {
         Ok(Self(names.join("/")))
     }
 
-    /// The text, without leading or doubled slashes; empty for the root.
+    /// Returns the path without leading or doubled slashes. The text is empty for the root.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// What the kernel is given: never empty.
+    /// Returns the path for a system call, in which the root is `.` instead of an empty text.
     pub fn for_kernel(&self) -> &str {
         if self.0.is_empty() { "." } else { &self.0 }
     }
 
-    /// The directory that holds it and its last name; `None` for the root.
+    /// Returns the parent directory and the last name, or `None` for the root.
     pub fn split_last(&self) -> Option<(WorkspacePath, &str)> {
         if self.0.is_empty() {
             return None;
         }
+
         Some(match self.0.rsplit_once('/') {
             Some((parent, name)) => (Self(parent.to_owned()), name),
             None => (Self::root(), &self.0),
         })
     }
 
-    /// The path of a name inside this directory.
+    /// Returns the path of an entry in this directory. The name is not checked.
     pub fn child(&self, name: &str) -> Self {
         if self.0.is_empty() {
             Self(name.to_owned())
@@ -100,19 +103,19 @@ impl WorkspacePath {
         }
     }
 
-    /// The rest of a path that lies beneath the directory.
+    /// Returns the part of this path that follows `directory`. The caller makes sure that the path lies beneath it.
     pub fn relative_to(&self, directory: &Self) -> &str {
         let rest = self.0.strip_prefix(&directory.0).unwrap_or(&self.0);
         rest.trim_start_matches('/')
     }
 
-    /// Says whether it is `directory` or lies in it.
+    /// Returns true if this path is `directory` or lies inside it.
     pub fn is_beneath(&self, directory: &Self) -> bool {
         let rest = self.0.strip_prefix(&directory.0);
         rest.is_some_and(|rest| rest.is_empty() || directory.0.is_empty() || rest.starts_with('/'))
     }
 
-    /// Says whether any name in the path is one that tools never write: `.git`, `.aiex…`.
+    /// Returns true if any name in the path is one that tools never write: `.git`, or a name that begins with `.aiex`.
     pub fn is_protected(&self) -> bool {
         self.0.split('/').any(is_protected_name)
     }
@@ -124,14 +127,15 @@ impl fmt::Display for WorkspacePath {
     }
 }
 
-/// Compares without case, and as case-folding or short-name file systems would.
+/// Recognises a protected name in the spellings that some file systems treat as equal: in another case, with trailing
+/// dots or spaces, or as the short name `git~1`.
 fn is_protected_name(name: &str) -> bool {
     let folded = name.to_lowercase();
     let folded = folded.trim_end_matches(['.', ' ']);
     folded == ".git" || folded == "git~1" || folded.starts_with(".aiex")
 }
 
-/// Zero-width, bidirectional and byte-order characters: they make two names look alike.
+/// Returns true for zero-width, bidirectional and byte-order characters, which can make two names look alike.
 fn is_invisible(character: char) -> bool {
     matches!(character,
         '\u{00ad}' | '\u{061c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
@@ -145,9 +149,10 @@ fn refused(path: &str, reason: &'static str) -> ProjectError {
     }
 }
 
-/// A path fit for a message: escaped, and cut at 200 characters.
+/// Prepares a path for a message, by cutting it at 200 characters and escaping it.
 fn shown(path: &str) -> String {
     const SHOWN_CHARS_MAX: usize = 200;
+
     let mut text: String = path
         .chars()
         .take(SHOWN_CHARS_MAX)

@@ -1,4 +1,4 @@
-//! Waits until a file may have been saved. Whether one was, the caller finds out by looking.
+//! Waits until a file may have been saved. The caller then looks at the files to find out whether one really was.
 
 use std::{
     collections::BTreeSet,
@@ -11,20 +11,23 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::Cancellation;
 
-/// Between two looks without notifications.
+/// The pause between two looks at the files when the system sends no notifications.
 const POLL_PAUSE: Duration = Duration::from_millis(150);
-/// Also with them: a mounted folder sends none, and an empty one is not watched.
+/// The pause between two looks when the system does send notifications. We still have to look, because a mounted folder
+/// may send none, and a directory without files is not watched.
 const NOTIFIED_PAUSE: Duration = Duration::from_secs(1);
-/// An editor saves in several steps.
+/// The time that we wait after a notification, because an editor saves a file in several steps.
 const SETTLING: Duration = Duration::from_millis(20);
 
+/// Watches the directories of a project for saved files.
 pub struct TreeWatch {
-    /// `None` outside of Linux, and past the user's limit of watches.
+    /// The inotify descriptor. It is `None` outside Linux, and when a directory could not be watched, for example
+    /// because the user's limit of watches is reached.
     events: Option<OwnedFd>,
 }
 
 impl TreeWatch {
-    /// Watches the directories of these files.
+    /// Watches every directory between `root` and these files, whose paths are relative to `root`.
     pub fn new<'f>(root: &Path, files: impl Iterator<Item = &'f String>) -> Self {
         let directories = files.flat_map(|file| Path::new(file).ancestors().skip(1));
         Self {
@@ -32,13 +35,17 @@ impl TreeWatch {
         }
     }
 
-    /// Blocks. A tree that takes long to `look` at is polled less often.
+    /// Blocks until a file may have changed, or until the wait is cancelled.
+    ///
+    /// `look` is the time that the caller's last look at the files took. A tree that is slow to look at is polled less
+    /// often.
     pub fn wait(&self, look: Duration, cancellation: &Cancellation) {
         let pause = if self.events.is_some() {
             NOTIFIED_PAUSE
         } else {
             POLL_PAUSE
         };
+
         let sources = self
             .events
             .iter()
@@ -46,11 +53,14 @@ impl TreeWatch {
             .chain([cancellation.as_fd()]);
         let mut watched =
             Vec::from_iter(sources.map(|source| PollFd::from_borrowed_fd(source, PollFlags::IN)));
+
         let pause = Timespec::try_from(pause.max(look * 10)).ok();
         if poll(&mut watched, pause.as_ref()).is_ok_and(|ready| ready > 0)
             && let Some(events) = &self.events
         {
             cancellation.wait(SETTLING.max(look));
+
+            // We discard the events, because the caller looks at all the files anyway.
             rustix::io::read(events, &mut vec![0_u8; 1 << 20][..]).ok();
         }
     }
@@ -66,6 +76,7 @@ fn notifications(root: &Path, directories: &BTreeSet<&Path>) -> Option<OwnedFd> 
         | WatchFlags::CREATE
         | WatchFlags::DELETE
         | WatchFlags::ATTRIB;
+
     for directory in directories {
         inotify::add_watch(&events, root.join(directory), saves).ok()?;
     }

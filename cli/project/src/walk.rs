@@ -1,7 +1,8 @@
-//! Walks a directory by descriptors, as far as it belongs to the project; what `list_files` and `search_text` see.
+//! Lists the files beneath a directory, which is opened through its root. This is what `list_files` and `search_text`
+//! see.
 //!
-//! Symbolic links are reported, never followed. What is ignored, built or fetched is entered only when
-//! the walk starts inside it.
+//! Symbolic links are reported and never followed. A walk of the sources enters an ignored, built or fetched directory
+//! only if the walk starts inside it.
 
 use std::ffi::CStr;
 
@@ -14,36 +15,37 @@ use crate::{
     path::WorkspacePath,
 };
 
-/// Most entries one walk looks at.
+/// The largest number of entries that one walk looks at.
 pub const WALK_ENTRIES_MAX: usize = 200_000;
-/// Deepest directory nesting a walk enters.
+/// The largest number of directory levels that a walk descends.
 const WALK_DEPTH_MAX: usize = 64;
 
-/// What a walk found.
+/// The entries that a walk found, grouped by their kind.
 #[derive(Debug, Default)]
 pub struct Walk {
-    /// Regular files in byte order of their paths.
+    /// The regular files, in the byte order of their paths.
     pub files: Vec<WorkspacePath>,
-    /// Symbolic links that belong to the project.
+    /// The symbolic links that the filter lets through.
     pub links: Vec<WorkspacePath>,
-    /// Entries that tools never write (`.git`, `.aiex…`), at any depth; what they hold is not in `files`.
+    /// The files and directories that tools never write, such as `.git` and `.aiex.toml`, at any depth. The filter
+    /// alone decides whether they are also listed in `files` or entered.
     pub protected: Vec<WorkspacePath>,
-    /// Directories that could not be entered.
+    /// The directories that we have no permission to enter.
     pub unreadable: Vec<WorkspacePath>,
-    /// Files and directories that Git ignores, other than those that are fetched or built.
+    /// The files and directories that Git ignores, apart from those that are fetched, built, protected or hidden.
     pub ignored: Vec<WorkspacePath>,
-    /// Entries of any kind that the filter left out by their name.
+    /// The entries of any kind that the filter left out because of their name.
     pub left_out: Vec<WorkspacePath>,
-    /// The limit was met and files are missing.
+    /// This is true if the walk reached its limit of entries or of depth, so that files may be missing.
     pub truncated: bool,
 }
 
-/// Which directories a walk leaves out.
+/// Decides which entries a walk leaves out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WalkFilter {
-    /// Source only: no ignored files, no build output, no dependencies.
+    /// The walk leaves out ignored files, build output and dependencies.
     Sources,
-    /// Everything but the named directories.
+    /// The walk leaves out only the files and directories that have one of these names.
     AllBut(&'static [&'static str]),
 }
 
@@ -56,19 +58,23 @@ pub fn walk(root: &Root, start: &WorkspacePath, scope: WalkFilter) -> Result<Wal
         seen: 0,
         found: &mut found,
     };
+
     let rules = (scope == WalkFilter::Sources).then(|| rules_at(root, start));
     walker.enter(start, rules.as_ref(), 0)?;
+
     found.files.sort();
     found.ignored.sort();
     Ok(found)
 }
 
-/// A start outside of the project's files counts as a project of its own.
+/// Returns the ignore rules that apply in `start`. If `start` is itself ignored, built or fetched, it counts as a
+/// project of its own.
 fn rules_at(root: &Root, start: &WorkspacePath) -> Directory {
     let mut names = start
         .as_str()
         .split('/')
         .filter(|name| !matches!(*name, "" | "."));
+
     names
         .try_fold(Directory::top(root.location()), |above, name| {
             above.enter(name.as_ref())
@@ -79,19 +85,23 @@ fn rules_at(root: &Root, start: &WorkspacePath) -> Directory {
 struct Walker<'a> {
     root: &'a Root,
     scope: WalkFilter,
+    /// The number of entries that the walk has looked at so far.
     seen: usize,
     found: &'a mut Walk,
 }
 
 impl Walker<'_> {
+    /// Records an ignored entry, unless it belongs to Git or Aiex, or is fetched or built.
     fn note_ignored(&mut self, path: WorkspacePath) {
         let place = self.root.location().join(path.as_str());
-        let is_own = path.is_protected() || self.root.hidden().any(|it| it == place);
+        let is_own = path.is_protected() || self.root.hidden().any(|hidden| hidden == place);
         if !is_own && !is_fetched_or_built(&place, !path.as_str().contains('/')) {
             self.found.ignored.push(path);
         }
     }
 
+    /// Records the entries of a directory, and then walks its subdirectories. Without `rules`, nothing counts as
+    /// ignored.
     fn enter(
         &mut self,
         directory: &WorkspacePath,
@@ -102,8 +112,9 @@ impl Walker<'_> {
             self.found.truncated = true;
             return Ok(());
         }
+
         let handle = match self.root.open_directory(directory) {
-            // a directory below the start may be closed to us or vanish; the rest is still worth listing
+            // A directory below the start may be closed to us, be hidden or vanish. The rest is still worth listing.
             Err(ProjectError::Unreadable { .. }) if depth > 0 => {
                 self.found.unreadable.push(directory.clone());
                 return Ok(());
@@ -117,6 +128,7 @@ impl Walker<'_> {
             }
             other => other?,
         };
+
         let mut directories = Vec::new();
         for entry in Dir::new(handle).map_err(|errno| translate(errno, directory.for_kernel()))? {
             let entry = entry.map_err(|errno| translate(errno, directory.for_kernel()))?;
@@ -125,17 +137,20 @@ impl Walker<'_> {
                 self.found.truncated = true;
                 break;
             }
+
             let Some(name) = name_of(entry.file_name()) else {
                 continue;
             };
             let path = directory.child(name);
             let kind = match entry.file_type() {
+                // Some file systems do not report the type in a listing.
                 FileType::Unknown => self.root.kind(&path).unwrap_or(FileType::Unknown),
                 kind => kind,
             };
             if kind != FileType::Symlink && WorkspacePath::root().child(name).is_protected() {
                 self.found.protected.push(path.clone());
             }
+
             match (kind, rules) {
                 _ if self.leaves_out(name) => self.found.left_out.push(path),
                 (FileType::Directory, None) => directories.push((path, None)),
@@ -143,7 +158,9 @@ impl Walker<'_> {
                     Some(rules) => directories.push((path, Some(rules))),
                     None => self.note_ignored(path),
                 },
-                (FileType::RegularFile, _) if rules.is_none_or(|it| it.has_file(name.as_ref())) => {
+                (FileType::RegularFile, _)
+                    if rules.is_none_or(|rules| rules.has_file(name.as_ref())) =>
+                {
                     self.found.files.push(path);
                 }
                 (_, Some(rules)) if !rules.has_file(name.as_ref()) => self.note_ignored(path),
@@ -151,6 +168,7 @@ impl Walker<'_> {
                 _ => {}
             }
         }
+
         directories.sort_by(|(one, _), (other, _)| one.cmp(other));
         for (path, rules) in directories {
             self.enter(&path, rules.as_ref(), depth + 1)?;
@@ -160,14 +178,15 @@ impl Walker<'_> {
 
     fn leaves_out(&self, name: &str) -> bool {
         match self.scope {
-            // our own temporaries after a crash are nobody's source
+            // A temporary file that a crash of ours left behind is not a source.
             WalkFilter::Sources => name.starts_with(".aiex-") && name.ends_with(".tmp"),
             WalkFilter::AllBut(names) => names.contains(&name),
         }
     }
 }
 
-/// Names that are not UTF-8 cannot be asked for by a tool and are left out.
+/// Returns the name of an entry, or `None` for `.` and `..`. A name that is not UTF-8 is left out too, because no tool
+/// could ask for it.
 fn name_of(name: &CStr) -> Option<&str> {
     name.to_str()
         .ok()

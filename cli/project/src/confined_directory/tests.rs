@@ -1,4 +1,4 @@
-//! The boundary under bad names, bad files and an attacker who swaps links while we open.
+//! These tests confront the boundary with bad names, bad files, and an attacker who swaps links while we open a path.
 
 use std::{
     os::unix::fs::{PermissionsExt, symlink},
