@@ -1,4 +1,5 @@
-//! The bubblewrap command line: a small read-only root, the lent directories, private everything else.
+//! Builds the command line of bubblewrap. A command sees a small read-only system and the directories that its job
+//! mounts. Everything else is private to it.
 
 use std::{
     collections::BTreeSet,
@@ -16,7 +17,7 @@ use crate::{
     seccomp::{Sockets, bytes, filters},
 };
 
-/// Files of `/etc` that name resolution, users, time zones and certificates need.
+/// The parts of `/etc` that programs need for host names, users, time zones, certificates and libraries.
 pub(crate) const ETC: [&str; 13] = [
     "/etc/hosts",
     "/etc/nsswitch.conf",
@@ -32,10 +33,10 @@ pub(crate) const ETC: [&str; 13] = [
     "/etc/ld.so.cache",
     "/etc/erlang",
 ];
-/// Size of what covers a hidden directory; it holds mount points only.
+/// The size of the tmpfs that covers a hidden directory. It is small, because it only has to hold mount points.
 const COVER_BYTES: u64 = 4096;
 
-/// Everything private that bubblewrap offers, and no way back.
+/// The options that give a command every namespace that bubblewrap offers, and take all capabilities from it.
 const FENCE: [&str; 12] = [
     "--unshare-user",
     "--unshare-pid",
@@ -51,7 +52,8 @@ const FENCE: [&str; 12] = [
     "sandbox",
 ];
 
-/// Builds the command that runs a job. Without `scratch_bytes` no size is named, which bubblewrap 0.6 does not know.
+/// Builds the command that runs a job. If `scratch_bytes` is `None`, no tmpfs gets a size, because bubblewrap 0.6 does
+/// not know `--size`.
 pub(crate) fn command(
     bubblewrap: &Path,
     job: &Job,
@@ -62,12 +64,15 @@ pub(crate) fn command(
     let mut words = Words::default();
     let cover_bytes = scratch_bytes.and(Some(COVER_BYTES));
     words.add(FENCE);
-    // by a descriptor: every user of the machine can read a command line
+
+    // The environment is passed through a descriptor, because every user of the machine can read a command line.
     let setting = |(name, value): &(String, String)| format!("--setenv\0{name}\0{value}\0");
     let settings: String = job.env.iter().map(setting).collect();
     let settings = format!("--clearenv\0{settings}");
     let settings = memory_file("environment", settings.as_bytes()).map_err(failed)?;
     words.add(["--args", &settings.as_raw_fd().to_string()]);
+
+    // A job that sees the whole machine sees its socket files too, so it may not open any socket.
     let sockets = if job.sees_machine {
         words.add(["--ro-bind", "/", "/"]);
         devices(&mut words, scratch_bytes);
@@ -77,6 +82,7 @@ pub(crate) fn command(
         words.bind("--bind", home, home);
         Sockets::Internet
     };
+
     for mount in &job.mounts {
         match mount.access {
             Access::Hidden => words.tmpfs(&mount.to, cover_bytes),
@@ -93,15 +99,18 @@ pub(crate) fn command(
             }
         }
     }
-    // after the last mount point is made: what lies between the mounts is no place to write to
+
+    // The root becomes read-only last, because all the mount points have to be created in it first.
     words.add(["--remount-ro", "/"]);
     words.add([OsStr::new("--chdir"), job.directory.as_os_str()]);
+
     let mut inherited = vec![settings];
     for filter in filters(sockets).map_err(|error| failed(std::io::Error::other(error)))? {
         let file = memory_file("seccomp", &bytes(&filter)).map_err(failed)?;
         words.add(["--add-seccomp-fd", &file.as_raw_fd().to_string()]);
         inherited.push(file);
     }
+
     words.add([OsStr::new("--"), job.program.as_os_str()]);
     let mut command = Command::new(bubblewrap);
     command
@@ -112,14 +121,16 @@ pub(crate) fn command(
     Ok(PreparedCommand { command, inherited })
 }
 
-/// Covers each directory of the mount that may hold one of the files, and lends its other entries again.
+/// Leaves `files` out of a read-only mount. Each directory that may hold one of them is covered with a tmpfs, and its
+/// other entries are mounted again.
 ///
-/// A mount on the file itself would end when that file is replaced outside.
+/// We do not cover the file itself, because that mount would vanish when the file is replaced outside the sandbox.
 fn withhold(words: &mut Words, mount: &Mount, files: &[PathBuf], cover_bytes: Option<u64>) {
     let Ok(lent) = mount.from.canonicalize() else {
         return;
     };
-    // sorted, so that a directory comes before those in it
+
+    // The set is sorted, so a directory is covered before the directories inside it.
     let directories: BTreeSet<&Path> = files.iter().filter_map(|file| file.parent()).collect();
     for directory in directories {
         let Ok(below) = directory.strip_prefix(&lent) else {
@@ -127,25 +138,29 @@ fn withhold(words: &mut Words, mount: &Mount, files: &[PathBuf], cover_bytes: Op
         };
         let shown_at: PathBuf = mount.to.iter().chain(below).collect();
         words.tmpfs(&shown_at, cover_bytes);
+
         for entry in directory.read_dir().into_iter().flatten().flatten() {
             let (from, to) = (entry.path(), shown_at.join(entry.file_name()));
             if files.contains(&from) {
                 continue;
             }
-            // a bind would follow a link, which may lead anywhere
+
+            // A link is created anew, because a bind mount would follow it, and it may lead anywhere.
             match from.read_link() {
                 Ok(target) => words.bind("--symlink", &target, &to),
                 Err(_) => words.bind("--ro-bind-try", &from, &to),
             }
         }
+
         words.add([OsStr::new("--remount-ro"), shown_at.as_os_str()]);
     }
 }
 
-/// The read-only system and the private directories every command has.
+/// Adds the read-only system directories, a private `/tmp` and the devices.
 fn system(words: &mut Words, scratch_bytes: Option<u64>) {
     words.add(["--ro-bind", "/usr", "/usr"]);
     for directory in ["/bin", "/sbin", "/lib", "/lib32", "/lib64"] {
+        // On many systems these directories are links into /usr.
         match std::fs::read_link(directory) {
             Ok(target) => words.add([
                 OsStr::new("--symlink"),
@@ -155,23 +170,26 @@ fn system(words: &mut Words, scratch_bytes: Option<u64>) {
             Err(_) => words.add(["--ro-bind-try", directory, directory]),
         }
     }
+
     for file in ETC {
         words.add(["--ro-bind-try", file, file]);
     }
+
     words.tmpfs(Path::new("/tmp"), scratch_bytes);
     devices(words, scratch_bytes);
 }
 
+/// Adds a private `/proc` and `/dev`, in which files can be created only in `/dev/shm`.
 fn devices(words: &mut Words, scratch_bytes: Option<u64>) {
     words.add(["--proc", "/proc", "--dev", "/dev"]);
-    // root needs no capability to change the kernel's settings in /proc/sys
+    // Root could otherwise change the kernel's settings in /proc/sys, which needs no capability.
     words.add(["--remount-ro", "/proc"]);
     words.tmpfs(Path::new("/dev/shm"), scratch_bytes);
-    // it lies in memory and has no size of its own
+    // /dev lies in memory and has no size limit, so a command must not be able to fill it.
     words.add(["--remount-ro", "/dev"]);
 }
 
-/// The argument list under construction.
+/// The arguments for bubblewrap that have been collected so far.
 #[derive(Default)]
 struct Words(Vec<OsString>);
 

@@ -1,6 +1,7 @@
-//! The tier of a command prefix: programs start where the person's Elixir is, and that place is the boundary.
+//! Runs jobs through a command prefix, such as `docker compose exec -T web`. Programs then start where the person's
+//! Elixir is, and that container is the only boundary.
 //!
-//! Only the project is seen from both sides, so builds and copies stand in a folder of it.
+//! Only the project is visible from both sides, so our builds and copies are kept in a folder of the project.
 
 use std::{
     collections::BTreeMap,
@@ -10,24 +11,28 @@ use std::{
 
 use crate::{job::Job, process::PreparedCommand};
 
-/// In the project; tools never write to a name that begins so.
+/// The name of the folder in the project that holds our builds and copies. Tools never write to a name that begins with
+/// `.aiex`.
 pub const FOLDER: &str = ".aiex-container";
 
-/// A way into a container.
+/// Describes how to start a program in the person's container.
 #[derive(Debug, Clone)]
 pub(crate) struct Container {
     pub(crate) prefix: Vec<String>,
-    /// The person's whole environment, for the prefix's own program.
+    /// The person's whole environment. Only the prefix's own program, such as `docker`, is started with it.
     pub(crate) variables: BTreeMap<String, String>,
     pub(crate) project: PathBuf,
-    /// The project as the container sees it.
+    /// The path of the project inside the container.
     pub(crate) project_inside: PathBuf,
 }
 
 impl Container {
+    /// Builds the command that runs a job in the container.
     pub(crate) fn command(&self, job: &Job) -> PreparedCommand {
         let (program, words) = self.prefix.split_first().unzip();
         let mut command = Command::new(program.map_or("", String::as_str));
+
+        // A prefix passes on only its arguments, so a shell inside sets the directory and the environment.
         let settings = job
             .env
             .iter()
@@ -37,6 +42,7 @@ impl Container {
             .chain(settings)
             .chain([job.program.display().to_string()])
             .chain(job.arguments.iter().cloned());
+
         command
             .args(words.unwrap_or_default())
             .args(["sh", "-c", r#"cd "$0" && exec env "$@""#])
@@ -50,10 +56,13 @@ impl Container {
         }
     }
 
-    /// A word, or the value in `NAME=VALUE`, that is a path in the project, as the container sees it.
+    /// Translates a path in the project into the path inside the container. The path may be the whole word, or the
+    /// value in `NAME=VALUE`. Any other word is returned unchanged.
     pub(crate) fn inside(&self, word: &str) -> String {
-        let at = word.find('=').filter(|_| !word.starts_with('/'));
-        let (name, value) = word.split_at(at.map_or(0, |at| at + 1));
+        // An equals sign in an absolute path is part of a file's name.
+        let equals_at = word.find('=').filter(|_| !word.starts_with('/'));
+        let (name, value) = word.split_at(equals_at.map_or(0, |equals_at| equals_at + 1));
+
         match Path::new(value).strip_prefix(&self.project) {
             Ok(rest) => {
                 let path: PathBuf = self.project_inside.iter().chain(rest).collect();

@@ -1,4 +1,4 @@
-//! Why a command cannot run in the sandbox.
+//! Describes why a command cannot run in the sandbox.
 
 use std::io;
 

@@ -1,7 +1,8 @@
-//! The inner end of the proxy and of services: our own program opens ports on the private loopback, sends the listening
-//! sockets out over a unix socket, and becomes the command.
+//! Opens the ports of the proxy and of the granted services inside a sandbox. Our own program starts there first,
+//! listens on the private loopback, sends the listening sockets out over a unix socket, and then becomes the command.
 //!
-//! So nothing of ours stays inside but the dialer of a published port, and there is no socket file that another program could find.
+//! This leaves no socket file that another program could find. The only process of ours that stays inside is the dialer
+//! of a published port.
 
 use std::{
     convert::Infallible,
@@ -30,11 +31,11 @@ use crate::{
     reexec::require_reexec,
 };
 
-/// First argument of a program that is to be the forwarder. Not a flag people type.
+/// The first argument that makes our program act as the forwarder. People never type it.
 pub(crate) const ARGUMENT: &str = "--aiex-sandbox-forwarder";
-/// Where our own program is shown.
+/// The path at which our own program is mounted in the sandbox.
 const PROGRAM: &str = "/aiex-forwarder";
-/// Programs differ in the spelling that they read.
+/// The variables that name the proxy. We set both spellings, because programs differ in which one they read.
 const VARIABLES: [&str; 4] = ["HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"];
 
 #[cfg(target_os = "linux")]
@@ -42,19 +43,20 @@ const RECEIVING: RecvFlags = RecvFlags::CMSG_CLOEXEC;
 #[cfg(not(target_os = "linux"))]
 const RECEIVING: RecvFlags = RecvFlags::empty();
 
-/// What is opened inside before the command starts.
+/// The ports that are opened inside the sandbox before the command starts.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Openings {
-    /// The inherited unix socket of the proxy.
+    /// The inherited unix socket over which the proxy's listener is sent out.
     pub(crate) proxy: Option<RawFd>,
-    /// The inherited unix socket for services, and their ports.
+    /// The inherited unix socket over which the listeners of the services are sent out, and the ports of those
+    /// services.
     pub(crate) services: Option<(RawFd, Vec<u16>)>,
-    /// The inherited unix socket of a published port, and that port.
+    /// The inherited unix socket of the dialer, and the published port that it dials.
     pub(crate) published: Option<(RawFd, u16)>,
 }
 
 impl Openings {
-    /// Sends out the proxy's listener, and tells the command where it is.
+    /// Opens the proxy's port, sends its listener out, and names the port in the command's environment.
     pub(crate) fn open_proxy(&self, command: &mut Command) -> io::Result<()> {
         if let Some(descriptor) = self.proxy {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
@@ -64,7 +66,7 @@ impl Openings {
         Ok(())
     }
 
-    /// Sends out the listeners that `listen` makes for each service, and closes the way.
+    /// Sends out the listeners that `listen` opens for each service, and then shuts the unix socket down.
     pub(crate) fn open_services(
         &self,
         listen: impl Fn(u16) -> io::Result<Vec<OwnedFd>>,
@@ -72,13 +74,15 @@ impl Openings {
         let Some((descriptor, ports)) = &self.services else {
             return Ok(());
         };
+
         let outside = inherited(*descriptor);
         for port in ports {
             for listener in listen(*port)? {
                 send_socket(&outside, *port, &listener)?;
             }
         }
-        // bubblewrap keeps a copy of the descriptor
+
+        // Closing our descriptor would not tell the other end that we are done, because bubblewrap keeps a copy of it.
         Ok(rustix::net::shutdown(
             &outside,
             rustix::net::Shutdown::Both,
@@ -86,6 +90,7 @@ impl Openings {
     }
 }
 
+/// Sets the variables that make the command use the proxy at this port of its loopback.
 pub(crate) fn name_proxy(command: &mut Command, port: u16) {
     let proxy = format!("http://127.0.0.1:{port}");
     command
@@ -93,39 +98,45 @@ pub(crate) fn name_proxy(command: &mut Command, port: u16) {
         .env("NODE_USE_ENV_PROXY", "1");
 }
 
-/// The same job, begun by the forwarder.
+/// Returns a copy of the job that starts the forwarder first. The forwarder then becomes the job's program.
 pub(crate) fn before(job: &Job, openings: &Openings) -> Result<Job> {
     require_reexec()?;
     let failed = |error| SandboxError::io("starting the sandbox's port forwarder", error);
-    let own = std::env::current_exe().map_err(failed)?;
-    // after an upgrade in the middle of a chat: a deleted file cannot be mounted, the new one can
-    let replaced = own.to_str().and_then(|it| it.strip_suffix(" (deleted)"));
-    let own = replaced.map_or_else(|| own.clone(), Into::into);
+
+    let own_program = std::env::current_exe().map_err(failed)?;
+    // If Aiex was upgraded during a chat, our own file is deleted and cannot be mounted. We mount the new file instead.
+    let replaced = own_program
+        .to_str()
+        .and_then(|path| path.strip_suffix(" (deleted)"));
+    let own_program = replaced.map_or_else(|| own_program.clone(), Into::into);
+
     let openings = serde_json::to_string(openings).map_err(|error| failed(error.into()))?;
     let mut job = job.clone();
     let program = std::mem::replace(&mut job.program, PROGRAM.into());
     let first = [ARGUMENT.to_owned(), openings, program.display().to_string()];
     job.arguments.splice(..0, first);
     job.mounts.push(Mount {
-        from: own,
+        from: own_program,
         to: PROGRAM.into(),
         access: Access::Read,
     });
     Ok(job)
 }
 
-/// Runs inside; returns only what went wrong.
+/// Opens the ports inside the sandbox, and replaces this process with the command. It returns only if that fails.
 pub(crate) fn become_command(mut words: impl Iterator<Item = OsString>) -> io::Result<Infallible> {
     let openings: Openings =
         serde_json::from_slice(words.next().unwrap_or_default().as_encoded_bytes())?;
+
     openings.open_services(|port| {
         let mut listeners = vec![TcpListener::bind((Ipv4Addr::LOCALHOST, port))?.into()];
-        // a kernel may have no IPv6
+        // A failure is ignored here, because the kernel may have no IPv6.
         listeners.extend(TcpListener::bind((Ipv6Addr::LOCALHOST, port)).map(OwnedFd::from));
         Ok(listeners)
     })?;
+
     if let Some((descriptor, port)) = openings.published {
-        // it ends with the sandbox
+        // Nobody waits for the dialer, because it ends with the sandbox.
         Command::new(PROGRAM)
             .args([super::published_port::ARGUMENT, &port.to_string()])
             .stdin(inherited(descriptor))
@@ -133,12 +144,14 @@ pub(crate) fn become_command(mut words: impl Iterator<Item = OsString>) -> io::R
             .stderr(Stdio::null())
             .spawn()?;
     }
+
     let mut command = Command::new(words.next().unwrap_or_default());
     openings.open_proxy(&mut command)?;
     Err(command.args(words).exec())
 }
 
-/// The broker's half. The socket stays in the sandbox's network, whoever holds it.
+/// Receives the proxy's listener from a sandbox. The listener stays in the sandbox's network, although a process
+/// outside now holds it.
 pub fn receive_listener(socket: &UnixStream) -> io::Result<TcpListener> {
     let received = receive_socket(socket)?.map(|(_, listener)| listener.into());
     received.ok_or_else(|| {
@@ -146,12 +159,14 @@ pub fn receive_listener(socket: &UnixStream) -> io::Result<TcpListener> {
     })
 }
 
-/// Allocates nothing, so it can be called between fork and exec.
+/// Sends a socket and the number of its port over a unix socket. This allocates nothing, so it may be called between
+/// fork and exec.
 pub(crate) fn send_socket(outside: &impl AsFd, port: u16, listener: &impl AsFd) -> io::Result<()> {
     let sent = [listener.as_fd()];
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut control = SendAncillaryBuffer::new(&mut space);
     control.push(SendAncillaryMessage::ScmRights(&sent));
+
     let port = port.to_be_bytes();
     sendmsg(
         outside,
@@ -162,7 +177,8 @@ pub(crate) fn send_socket(outside: &impl AsFd, port: u16, listener: &impl AsFd) 
     Ok(())
 }
 
-/// A listener with its port; `None` when no more come.
+/// Receives a port and a socket from [`send_socket`]. Returns `None` if the other end has closed, or has sent a message
+/// without a socket.
 pub(crate) fn receive_socket(socket: &UnixStream) -> io::Result<Option<(u16, OwnedFd)>> {
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut control = RecvAncillaryBuffer::new(&mut space);
@@ -173,6 +189,7 @@ pub(crate) fn receive_socket(socket: &UnixStream) -> io::Result<Option<(u16, Own
         &mut control,
         RECEIVING,
     )?;
+
     let received = control.drain().find_map(|message| match message {
         RecvAncillaryMessage::ScmRights(mut descriptors) => descriptors.next(),
         _ => None,

@@ -1,15 +1,15 @@
-//! What a person lets project code have of their machine. A repository has no way to make one.
+//! A grant is a permission that a person gives to project code on their machine. A repository cannot create a grant.
 
 use std::fmt;
 
 use aiex_contract::Need;
 use serde::{Deserialize, Serialize};
 
-/// Names of this machine's loopback.
+/// The host names that mean this machine's loopback.
 const LOOPBACK: [&str; 5] = ["localhost", "127.0.0.1", "::1", "[::1]", "0.0.0.0"];
-/// Lower ports cannot be opened in a network namespace without privileges.
+/// The lowest port that can be forwarded. A sandbox has no privilege to open a lower port in its network.
 const PORT_MIN: u16 = 1024;
-/// The sandbox sets these itself.
+/// The variables that cannot be granted, because the sandbox sets them itself.
 const SET_BY_SANDBOX: [&str; 7] = [
     "PATH",
     "HOME",
@@ -20,33 +20,35 @@ const SET_BY_SANDBOX: [&str; 7] = [
     "LD_PRELOAD",
 ];
 
-/// One permission, written as its kind and its subject: `service localhost:5432`, `variable NAME`.
+/// One permission. It is written as its kind and its subject, such as `service localhost:5432` or `variable NAME`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Grant {
-    /// A TCP port of this machine's loopback, which appears at the same port in the sandbox.
+    /// Project code may connect to this TCP port of the machine's loopback. The port has the same number in the
+    /// sandbox.
     Service(u16),
-    /// An environment variable of the person's shell.
+    /// Project code gets this variable from the environment of the person's shell.
     Variable(String),
-    /// The words that start a program where Elixir is, such as `docker compose exec -T web`. They replace the sandbox.
+    /// Programs are started through these words, such as `docker compose exec -T web`, instead of in the sandbox.
     Prefix(Vec<String>),
-    /// A script, such as `mix credo --strict`, that joins the verdict of a change.
+    /// This script, such as `mix credo --strict`, may run as a part of the verdict on a change.
     Check(String),
-    /// A command that runs before or after a tool, or at the end of a turn.
+    /// This command may run before or after a tool, or at the end of a turn.
     Hook(String),
-    /// An ignored file whose name suggests secrets.
+    /// This ignored file may be read, although its name suggests that it holds secrets.
     File(String),
-    /// A need that is not asked about again. A command gets it only if its plan names it.
+    /// The person is not asked about this need again. A command still gets it only if the command's plan names it.
     Need(Need),
-    /// A test as `FILE: NAME`, or a test file, that may be skipped although it passed before.
+    /// This test may be skipped although it passed before. The text is `FILE: NAME`, or the path of a whole test file.
     Skip(String),
 }
 
 impl Grant {
-    /// Stands for each port in [`Self::Service`]. It has an effect only where the sandbox has no loopback of its own.
+    /// The number that stands for every port in [`Self::Service`]. It has an effect only in a sandbox that has no
+    /// loopback of its own.
     pub const ALL_PORTS: u16 = 0;
 
-    /// The grant that remembers a need. Leaving the sandbox has none.
+    /// Returns the grant that remembers a need. The need to leave the sandbox cannot be remembered, so it gives `None`.
     #[must_use]
     pub fn of_need(need: &Need) -> Option<Self> {
         match need {
@@ -58,15 +60,16 @@ impl Grant {
         }
     }
 
-    /// Reads `localhost:PORT`.
+    /// Parses `localhost:PORT` or `localhost:*` as the grant of a service.
     ///
     /// # Errors
-    /// What is wrong with the text.
+    /// Returns a message that says what is wrong with the text.
     pub fn service(text: &str) -> Result<Self, String> {
         let (host, port) = text.trim().rsplit_once(':').unwrap_or_default();
         if port == "*" && is_loopback(host) {
             return Ok(Self::Service(Self::ALL_PORTS));
         }
+
         match port.parse() {
             Ok(_) if !is_loopback(host) => Err(format!(
                 "{text} is not on localhost; forward it to a port of localhost, and name that"
@@ -81,29 +84,30 @@ impl Grant {
         }
     }
 
-    /// Reads the name of a variable.
+    /// Parses the name of a variable as a grant.
     ///
     /// # Errors
-    /// What is wrong with the name.
+    /// Returns a message if the name is not valid, or if the variable belongs to Aiex or to the sandbox.
     pub fn variable(name: &str) -> Result<Self, String> {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
         if name.is_empty() || !name.bytes().all(is_plain) {
-            // the rest may be a value
+            // The text after an equals sign may be a secret value, so the message leaves it out.
             let shown = name.split('=').next().unwrap_or_default();
             return Err(format!(
                 "{shown:?}: give only the name of a variable, such as DATABASE_URL"
             ));
         }
+
         let is_ours = ["AIEX_TOKEN", "AIEX__"]
             .iter()
-            .any(|it| name.starts_with(it));
+            .any(|prefix| name.starts_with(prefix));
         if is_ours || SET_BY_SANDBOX.contains(&name) {
             return Err(format!("{name} cannot be passed to project code"));
         }
         Ok(Self::Variable(name.to_owned()))
     }
 
-    /// What it lets project code do, for the person who is asked.
+    /// Describes what the grant lets project code do, for the person who is asked to give it.
     pub fn consequence(&self) -> String {
         match self {
             Self::Service(Self::ALL_PORTS) => {
@@ -144,8 +148,9 @@ impl fmt::Display for Grant {
     }
 }
 
+/// Returns true if a host name means this machine's loopback.
 pub fn is_loopback(host: &str) -> bool {
-    LOOPBACK.iter().any(|it| it.eq_ignore_ascii_case(host))
+    LOOPBACK.iter().any(|name| name.eq_ignore_ascii_case(host))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! A command to run, and what came of it.
+//! Describes a command that is to be run, and the result of running it.
 
 use std::{os::fd::OwnedFd, path::PathBuf, sync::Arc, time::Duration};
 
@@ -6,21 +6,21 @@ use aiex_contract::FileAccess;
 
 use crate::output_sanitizing::without_controls;
 
-/// What a command may do with what it is lent.
+/// Says what a command may do with a mounted file or directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
     Read,
     Write,
-    /// Write, but for entries that tools never write. A tier that cannot take parts out of a whole lends
-    /// the other entries one by one; new ones beside them cannot be made there.
+    /// The command may write everything but the entries that tools never write, such as `.git`. Landlock cannot exclude
+    /// a part of a directory, so it allows the other entries one by one, and no new entry can be created beside them.
     WriteUnprotected,
-    /// Not even look: takes a part out of what an earlier mount lends.
+    /// The command cannot see what is there. This takes a part out of an earlier mount.
     Hidden,
-    /// The same, and nothing can be put or mounted there.
+    /// The command cannot see what is there, and nothing can be created or mounted there either.
     Empty,
 }
 
-/// A directory or file lent to a command.
+/// A directory or a file that a command can reach. It is at `from` on this machine, and at `to` for the command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mount {
     pub from: PathBuf,
@@ -29,7 +29,7 @@ pub struct Mount {
 }
 
 impl Mount {
-    /// Lends a path under its own name.
+    /// Returns a mount that shows a path at the same place inside the sandbox.
     pub fn same(path: impl Into<PathBuf>, access: Access) -> Self {
         let path = path.into();
         Self {
@@ -40,51 +40,55 @@ impl Mount {
     }
 }
 
-/// One command. The environment is exactly `env`.
+/// One command to run. It inherits none of our environment: it gets `env`, and the few variables that its tier adds.
 #[derive(Debug, Clone, Default)]
 pub struct Job {
     pub program: PathBuf,
     pub arguments: Vec<String>,
     pub directory: PathBuf,
     pub env: Vec<(String, String)>,
-    /// The unix socket to the egress broker; without it there is no network.
+    /// The unix socket to the egress broker, which serves the proxy. Without it, a sandboxed job reaches no other host.
     pub broker: Option<Arc<OwnedFd>>,
-    /// The socket of a [`super::WriteWatch`], to which it announces its writes where the tier can do that.
+    /// The socket of a [`super::WriteWatch`]. The job announces its writes there, if the tier supports that.
     pub write_watch: Option<Arc<OwnedFd>>,
-    /// Ports of this machine's loopback that are forwarded.
+    /// The ports of this machine's loopback that the job may connect to.
     pub services: Vec<u16>,
-    /// Decides which of its programs may reach the services. Without a gate, all of them may.
+    /// The gate that decides which of the job's programs may reach the services. Without a gate, all of them may.
     pub service_gate: Option<Arc<super::ServiceGate>>,
-    /// The socket of a published port, and that port.
+    /// The dialer's socket and the port that it publishes. [`super::Sandbox::start_in_background`] sets this.
     pub published: Option<(std::os::fd::RawFd, u16)>,
-    /// Sees the whole machine read-only and can open no socket: for asking a version manager.
+    /// If this is true, the job can read the whole machine but cannot open a socket. We ask version managers in this
+    /// way.
     pub sees_machine: bool,
-    /// It is our own use of Git, or one that shows no file's content: it sees `.git` also where that holds private files.
+    /// If this is true, the job sees `.git` even when the history holds private files. It is set for our own use of
+    /// Git, and for commands that show no file's content.
     pub sees_history: bool,
-    /// Somebody reads what it prints: both outputs are `stdout`, in their order, and a cancel keeps them.
+    /// This is true if a person or a model reads what the job prints. Both outputs then go to `stdout` in the order in
+    /// which they were written, and a cancelled job still returns its output.
     pub is_command: bool,
-    /// In order: a later mount covers an earlier one.
+    /// The mounts in their order. A later mount covers an earlier one.
     pub mounts: Vec<Mount>,
-    /// Real paths that bubblewrap leaves out of every read-only mount; they need not exist.
+    /// The real paths of the files that bubblewrap leaves out of every read-only mount. The files need not exist.
     pub withheld: Vec<PathBuf>,
     pub time_limit: Duration,
 }
 
-/// The end of a command.
+/// The result of a command that has ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finished {
-    /// `None` when a signal ended it.
+    /// The exit code. It is `None` if a signal ended the command, or if the command was stopped for using too much.
     pub exit: Option<i32>,
     pub signal: Option<i32>,
     pub timed_out: bool,
     pub was_cancelled: bool,
-    /// Both already without control sequences, and bounded.
+    /// The standard output. Like `stderr`, it is limited in size and has no control sequences.
     pub stdout: String,
     pub stderr: String,
     pub duration_ms: u64,
-    /// What the sandbox saw it try.
+    /// The accesses that the command was seen to attempt, such as connections to services.
     pub accesses: Vec<FileAccess>,
-    /// A file that the policy forbids came or went meanwhile.
+    /// This is true if the command did something forbidden, such as creating a file that the policy protects. The
+    /// caller sets it, and the command then counts as failed.
     pub broke_rules: bool,
 }
 
@@ -93,7 +97,7 @@ impl Finished {
         self.exit == Some(0) && !self.timed_out && !self.broke_rules
     }
 
-    /// Adds a line of the sandbox's own to the output.
+    /// Appends a remark of our own to `stderr`, in brackets and on a line of its own.
     pub fn remark(&mut self, text: &str) {
         if !self.stderr.is_empty() && !self.stderr.ends_with('\n') {
             self.stderr.push('\n');
@@ -102,7 +106,7 @@ impl Finished {
             .push_str(&format!("[{}]\n", without_controls(text)));
     }
 
-    /// Both outputs, the errors last.
+    /// Returns the standard output followed by the standard error.
     pub fn combined(&self) -> String {
         let gap = if self.stdout.is_empty() || self.stdout.ends_with('\n') {
             ""
@@ -112,7 +116,7 @@ impl Finished {
         format!("{}{gap}{}", self.stdout, self.stderr)
     }
 
-    /// How it ended, in words.
+    /// Describes how the command ended, and after how long.
     pub fn end(&self) -> String {
         match (self.timed_out, self.exit) {
             _ if self.was_cancelled => format!("cancelled after {} ms", self.duration_ms),

@@ -1,11 +1,13 @@
-//! The Landlock tier: our own program starts anew, fences itself in, and becomes the command.
+//! Runs a job under Landlock. Our own program is started again, restricts itself, and then becomes the command.
 //!
-//! Starting anew gives a process with one thread, in which restricting and allocating are both safe.
-//! It works only in programs whose `main` calls [`crate::reexec_main_if_child`] first; in others the tier is
-//! not there. Landlock cannot take a part out of what it allows, so the project's protected entries are
-//! kept by allowing writes to all its other entries one by one.
+//! The new process has only one thread, so it can safely both allocate and restrict itself. This works only in a
+//! program whose `main` calls [`crate::reexec_main_if_child`] first. Other programs do not have this tier.
 //!
-//! There is no network. A preloaded library, `loopback.c`, gives programs a private loopback over unix sockets.
+//! Landlock cannot exclude a part of a directory that it allows. So we protect entries such as `.git` by allowing
+//! writes to all the other entries one by one.
+//!
+//! Outside a pod, the command has no network. The preloaded library `loopback.c` gives its programs a private loopback
+//! that is made of unix sockets.
 
 use std::{
     ffi::OsStr,
@@ -38,43 +40,45 @@ use crate::{
     seccomp::{Sockets, filters},
 };
 
-/// First argument of a program that is to fence itself in. Not a flag people type.
+/// The first argument that makes our program restrict itself and become a command. People never type it.
 pub(crate) const CHILD_ARGUMENT: &str = "--aiex-sandbox-child";
-/// Newest rules asked for; older kernels give what they have, and the probes judge it.
+/// The newest version of Landlock that we ask for. An older kernel enforces what it can, and the probes decide whether
+/// that is enough.
 const NEWEST: ABI = ABI::V6;
-/// Readable by every command, with what bubblewrap lends of `/etc`.
+/// The directories that every command may read, in addition to the parts of `/etc` that bubblewrap mounts.
 const READABLE: [&str; 5] = ["/usr", "/bin", "/sbin", "/lib", "/lib64"];
-/// Harmless devices.
+/// The devices that every command may read and write.
 const DEVICES: [&str; 4] = ["/dev/null", "/dev/zero", "/dev/urandom", "/dev/random"];
-/// Entries of one writable directory that are allowed one by one.
+/// The largest number of a directory's entries that are allowed one by one. Any further entries get no rule.
 const ENTRIES_MAX: usize = 4096;
 /// Linux limits a single argument to 128 KiB, so the description of a large fence is passed in pieces.
 const ARGUMENT_BYTES_MAX: usize = 100_000;
 
-/// The compiled `loopback.c`.
+/// The shared library that is compiled from `loopback.c`.
 pub(crate) const LOOPBACK: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/loopback.so"));
-/// On the private loopback; no service is forwarded below 1024.
+/// The proxy's port on the private loopback. It cannot collide with a service, because none is forwarded below 1024.
 const PROXY_PORT: u16 = 1023;
 const PRELOAD: &str = "LD_PRELOAD";
 
+/// The restrictions and the command, which the new process receives as JSON in an argument.
 #[derive(Debug, Serialize, Deserialize)]
 struct Fence {
     readable: Vec<PathBuf>,
-    /// Directories whose names may be listed, but not all of their contents read.
+    /// The directories that may be listed, although some of their entries may not be read.
     listable: Vec<PathBuf>,
     writable: Vec<PathBuf>,
     program: PathBuf,
     arguments: Vec<String>,
-    /// Libraries for the command; not for our own program, which runs before the fence stands.
+    /// The libraries to preload into the command. They must not load into our own program, which starts unrestricted.
     preloaded: Vec<String>,
-    /// Names the private loopback; `None` where no socket may be opened.
+    /// The name of the private loopback. It is `None` in a pod, and for a job that may open no socket.
     network: Option<String>,
-    /// The network is a pod's own, so internet sockets may be opened.
+    /// This is true in a worker's pod. The pod has a network of its own, so internet sockets may be opened.
     is_pod: bool,
     openings: Openings,
 }
 
-/// Builds the command that runs a job; without `loopback` for a pod.
+/// Builds the command that runs a job. `loopback` is the path of the preloaded library, or `None` in a pod.
 pub(crate) fn command(
     job: &Job,
     home: &Path,
@@ -84,6 +88,7 @@ pub(crate) fn command(
 ) -> Result<PreparedCommand> {
     let failed = |error: std::io::Error| SandboxError::io("preparing the sandbox", error);
     require_reexec()?;
+
     let mut fence = Fence {
         readable: READABLE
             .iter()
@@ -99,29 +104,37 @@ pub(crate) fn command(
         is_pod: loopback.is_none() && !job.sees_machine,
         openings,
     };
+
+    // The job's own libraries are taken out of the environment, so that they do not load before the restrictions apply.
     let (preloaded, env): (Vec<_>, Vec<_>) = job
         .env
         .iter()
         .cloned()
-        .partition(|it| it.0 == PRELOAD && !fence.is_pod);
+        .partition(|(name, _)| name == PRELOAD && !fence.is_pod);
     if job.sees_machine {
         fence.readable.push("/".into());
         fence.writable.clear();
     } else if let Some(loopback) = loopback {
         fence.readable.push(loopback.to_owned());
         fence.preloaded.push(loopback.display().to_string());
-        fence.preloaded.extend(preloaded.into_iter().map(|it| it.1));
+        fence
+            .preloaded
+            .extend(preloaded.into_iter().map(|(_, value)| value));
         fence.network = Some(format!("aiex-{}", unique_name()));
     }
-    for (at, mount) in job.mounts.iter().enumerate() {
+
+    for (index, mount) in job.mounts.iter().enumerate() {
         if mount.from != mount.to {
             return Err(SandboxError::NoSandbox {
                 remedy: "aiex doctor shows how to get a sandbox here",
                 reason: "the Landlock sandbox cannot mount a directory at another path".into(),
             });
         }
-        fence.lend(mount, &job.mounts[at + 1..]).map_err(failed)?;
+        fence
+            .lend(mount, &job.mounts[index + 1..])
+            .map_err(failed)?;
     }
+
     let text = serde_json::to_string(&fence).map_err(|error| failed(error.into()))?;
     let mut command = Command::new("/proc/self/exe");
     command
@@ -141,7 +154,7 @@ pub(crate) fn command(
 }
 
 impl Fence {
-    /// Lends it without the parts that `later` mounts hide or make read-only.
+    /// Allows access to a mount, without the parts that `later` mounts hide or make read-only.
     fn lend(&mut self, mount: &job::Mount, later: &[job::Mount]) -> std::io::Result<()> {
         use job::Access::{Empty, Hidden, Read, Write, WriteUnprotected};
         let place = &mount.to;
@@ -151,19 +164,24 @@ impl Fence {
                 .filter(|part| kinds.contains(&part.access) && part.to.starts_with(place));
             Vec::from_iter(inside.map(|part| part.to.as_path()))
         };
+
         if matches!(mount.access, Hidden | Empty) {
             return Ok(());
         }
+
+        // A pod's tree is its own, so it has no entries that need protection.
         if self.is_pod && mount.access == WriteUnprotected {
             self.writable.push(place.clone());
             return Ok(());
         }
+
         let hidden = parts(&[Hidden, Empty]);
         if !hidden.is_empty() && !hidden.contains(&place.as_path()) {
             self.listable.push(place.clone());
         }
         self.readable
             .extend(entries_beside(&hidden, vec![place.clone()])?);
+
         let written = match mount.access {
             Write => vec![place.clone()],
             WriteUnprotected => unprotected(entries(place)?),
@@ -175,7 +193,8 @@ impl Fence {
     }
 }
 
-/// What lies directly in a directory, but for symbolic links.
+/// Returns the sorted entries of a directory. Symbolic links are left out, because a rule for a link would allow its
+/// target.
 fn entries(directory: &Path) -> std::io::Result<Vec<PathBuf>> {
     let mut entries: Vec<PathBuf> = std::fs::read_dir(directory)?
         .take(ENTRIES_MAX)
@@ -188,7 +207,7 @@ fn entries(directory: &Path) -> std::io::Result<Vec<PathBuf>> {
     Ok(entries)
 }
 
-/// What a command may write in a directory: all entries that tools may write, but no new ones beside them.
+/// Keeps only the entries whose names are not protected.
 fn unprotected(mut entries: Vec<PathBuf>) -> Vec<PathBuf> {
     entries.retain(|entry| {
         let name = entry.file_name().and_then(|name| name.to_str());
@@ -197,7 +216,8 @@ fn unprotected(mut entries: Vec<PathBuf>) -> Vec<PathBuf> {
     entries
 }
 
-/// The entries without what is hidden: a directory with something hidden gives way to what else is in it.
+/// Returns paths that cover everything in `found` but the `hidden` paths. A directory that contains a hidden path is
+/// replaced by its other entries.
 fn entries_beside(hidden: &[&Path], found: Vec<PathBuf>) -> std::io::Result<Vec<PathBuf>> {
     let mut beside = Vec::new();
     for entry in found {
@@ -213,7 +233,8 @@ fn entries_beside(hidden: &[&Path], found: Vec<PathBuf>) -> std::io::Result<Vec<
     Ok(beside)
 }
 
-/// Returns only what went wrong.
+/// Restricts this process as the JSON in `text` says, and replaces it with the command. It returns only if that fails,
+/// with the reason.
 pub(crate) fn become_command(text: &[u8]) -> String {
     let fence: Fence = match serde_json::from_slice(text) {
         Ok(fence) => fence,
@@ -222,9 +243,11 @@ pub(crate) fn become_command(text: &[u8]) -> String {
     if let Err(reason) = restrict(&fence) {
         return reason;
     }
+
     let mut command = Command::new(&fence.program);
     if let Some(network) = &fence.network {
-        // behind the fence, as Landlock lets it connect only to abstract sockets of its own
+        // The listeners are opened after the restriction, because Landlock lets a process connect only to abstract
+        // sockets that were created inside its own domain.
         let listen = |port: u16| {
             UnixListener::bind_addr(&SocketAddr::from_abstract_name(format!(
                 "{network}:{port:05}"
@@ -236,6 +259,7 @@ pub(crate) fn become_command(text: &[u8]) -> String {
         {
             return format!("forwarding services: {error}");
         }
+
         if let Some(broker) = fence.openings.proxy {
             if let Err(error) = listen(PROXY_PORT)
                 .and_then(|listener| send_socket(&inherited(broker), 0, &listener))
@@ -244,24 +268,29 @@ pub(crate) fn become_command(text: &[u8]) -> String {
             }
             name_proxy(&mut command, PROXY_PORT);
         }
+
         command
             .env("AIEX_LOOPBACK", network)
             .env(PRELOAD, fence.preloaded.join(":"));
     }
+
     if fence.is_pod
         && let Err(error) = fence.openings.open_proxy(&mut command)
     {
         return format!("starting the proxy: {error}");
     }
+
     let error = command.args(&fence.arguments).exec();
     format!("{}: {error}", fence.program.display())
 }
 
+/// Applies Landlock and the seccomp filters to this process, and checks that both are in force.
 fn restrict(fence: &Fence) -> std::result::Result<(), String> {
     let status = rules(fence).map_err(|error| format!("landlock: {error}"))?;
     if status == RulesetStatus::NotEnforced {
         return Err("landlock: the kernel does not enforce it".into());
     }
+
     let sockets = match fence.network {
         _ if fence.is_pod => Sockets::Internet,
         Some(_) => Sockets::Local,
@@ -270,7 +299,8 @@ fn restrict(fence: &Fence) -> std::result::Result<(), String> {
     for filter in filters(sockets).map_err(|error| format!("seccomp: {error}"))? {
         seccompiler::apply_filter(&filter).map_err(|error| format!("seccomp: {error}"))?;
     }
-    // believed only when seen: a socket that opens here means the filter is not in force
+
+    // We test the filter instead of trusting it. Outside a pod, it is not in force if an internet socket can be opened.
     let internet = rustix::net::socket(
         rustix::net::AddressFamily::INET,
         rustix::net::SocketType::STREAM,
@@ -282,6 +312,7 @@ fn restrict(fence: &Fence) -> std::result::Result<(), String> {
     Ok(())
 }
 
+/// Applies the Landlock rules to this process, and returns how much of them the kernel enforces.
 fn rules(fence: &Fence) -> std::result::Result<RulesetStatus, landlock::RulesetError> {
     let all = AccessFs::from_all(NEWEST);
     let mut ruleset = Ruleset::default()
@@ -289,6 +320,7 @@ fn rules(fence: &Fence) -> std::result::Result<RulesetStatus, landlock::RulesetE
         .handle_access(all)?
         .scope(Scope::from_all(NEWEST))?
         .create()?;
+
     let readable = fence
         .readable
         .iter()
@@ -301,8 +333,9 @@ fn rules(fence: &Fence) -> std::result::Result<RulesetStatus, landlock::RulesetE
     let devices = DEVICES
         .iter()
         .map(|path| (Path::new(path), AccessFs::ReadFile | AccessFs::WriteFile));
+
     for (path, access) in readable.chain(listable).chain(writable).chain(devices) {
-        // what is not there needs no permission
+        // A path that cannot be opened, usually because it does not exist, gets no rule.
         if let Ok(descriptor) = PathFd::new(path) {
             ruleset = ruleset.add_rule(PathBeneath::new(descriptor, access))?;
         }

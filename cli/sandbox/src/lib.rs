@@ -1,9 +1,13 @@
-//! Runs commands behind a boundary that the kernel keeps, proved by probes before it is relied on.
+//! This crate runs commands behind a boundary that the kernel enforces. Probes test the boundary before we rely on it.
 //!
-//! Best first: bubblewrap (own file system view, own processes, own network with loopback only) plus
-//! seccomp; Landlock plus seccomp (a loopback over unix sockets); nothing, which the policy must allow by name.
-//! macOS has Seatbelt in the place of the first two. A command prefix that the person granted takes the place of all.
-//! The tier is what probes found at first use, not what is installed.
+//! A kind of sandbox is called a tier. Linux has these, from the best to the worst:
+//!
+//! 1. Bubblewrap with seccomp gives a command its own view of the files, its own processes and its own loopback.
+//! 2. Landlock with seccomp restricts the files, and imitates a loopback with unix sockets.
+//! 3. Commands run without a sandbox, which the policy has to allow explicitly.
+//!
+//! On macOS, Seatbelt takes the place of the first two. A command prefix that the person has granted replaces all of
+//! them. The probes choose the tier at its first use, so a tool that is installed but does not work is never chosen.
 #![cfg_attr(
     not(target_os = "linux"),
     allow(dead_code, reason = "parts of the Linux tiers")

@@ -1,7 +1,8 @@
-/* A private loopback for the Landlock tier, loaded by LD_PRELOAD: TCP over IPv4 becomes abstract unix sockets named
- * "$AIEX_LOOPBACK:PORT". It grants nothing. The kernel refuses internet sockets with or without it.
+/* This library gives the Landlock tier a private loopback, and is loaded through LD_PRELOAD. It turns TCP over IPv4 into
+ * abstract unix sockets that are named "$AIEX_LOOPBACK:PORT". It grants nothing, because the kernel refuses internet
+ * sockets whether or not the library is loaded.
  *
- * Asks the kernel itself and needs nothing that a C library of one maker or version has alone. */
+ * It makes the system calls itself, so that it does not depend on one particular C library or version. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <stddef.h>
@@ -19,6 +20,7 @@ static int fail(int reason) {
   return -1;
 }
 
+/* Fills in the abstract address that stands for a port, and returns the length of that address. */
 static socklen_t name_of(unsigned port, struct sockaddr_un *name) {
   const char *network = getenv("AIEX_LOOPBACK");
   size_t length = network ? strnlen(network, NAME_BYTES_MAX) : 0;
@@ -30,7 +32,7 @@ static socklen_t name_of(unsigned port, struct sockaddr_un *name) {
   return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 2 + length + DIGITS);
 }
 
-/* Gives the caller the address that the kernel told, as 127.0.0.1:PORT if it is one of ours. */
+/* Gives the caller the address that the kernel reported. An address of our loopback is shown as 127.0.0.1:PORT. */
 static void tell(const struct sockaddr_storage *told, socklen_t length, struct sockaddr *address, socklen_t *room) {
   struct sockaddr_un ours;
   struct sockaddr_in internet = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -52,8 +54,9 @@ static int is_loopback(const struct sockaddr_in *address) {
   return host == INADDR_ANY || host >> 24 == IN_LOOPBACKNET;
 }
 
+/* Binds a socket to a port of the private loopback, or to any free port if `port` is 0. */
 static int take_port(int socket, unsigned port) {
-  static unsigned next; /* only a hint, so threads may race for it */
+  static unsigned next; /* This is only a hint, so it does no harm if threads race for it. */
   struct sockaddr_un name;
   if (port != 0) return (int)syscall(SYS_bind, socket, &name, name_of(port, &name));
   for (int tries = 0; tries < FREE_PORTS; tries++) {
@@ -82,14 +85,15 @@ int connect(int socket, const struct sockaddr *address, socklen_t length) {
   struct sockaddr_un name;
   if (address->sa_family != AF_INET) return (int)syscall(SYS_connect, socket, address, length);
   if (!is_loopback(internet)) return fail(ENETUNREACH);
-  /* servers ask who their peer is; one that has a port already keeps it */
+  /* Servers ask for their peer's address, so the client needs a port. A socket that already has a port keeps it. */
   take_port(socket, 0);
   return (int)syscall(SYS_connect, socket, &name, name_of(ntohs(internet->sin_port), &name));
 }
 
-/* A full queue delays a TCP client, but fails one of a unix socket. */
+/* We enlarge the queue, because a full queue only delays a TCP client but can fail the client of a unix socket. */
 int listen(int socket, int backlog) { return (int)syscall(SYS_listen, socket, backlog < SOMAXCONN ? SOMAXCONN : backlog); }
 
+/* Makes a system call that returns an address, and translates that address for the caller. */
 static int ask(long call, int socket, struct sockaddr *address, socklen_t *room, int flags) {
   struct sockaddr_storage told;
   socklen_t length = sizeof told;
@@ -103,7 +107,7 @@ int accept(int socket, struct sockaddr *address, socklen_t *room) { return ask(S
 int getsockname(int socket, struct sockaddr *address, socklen_t *room) { return ask(SYS_getsockname, socket, address, room, 0); }
 int getpeername(int socket, struct sockaddr *address, socklen_t *room) { return ask(SYS_getpeername, socket, address, room, 0); }
 
-/* Options of TCP and IP have no meaning here. */
+/* The options of TCP and IP mean nothing to a unix socket, so we pretend that setting or reading them succeeds. */
 int setsockopt(int socket, int level, int option, const void *value, socklen_t length) {
   int result = (int)syscall(SYS_setsockopt, socket, level, option, value, length);
   return result != 0 && errno == EOPNOTSUPP ? 0 : result;

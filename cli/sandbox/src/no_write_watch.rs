@@ -1,4 +1,5 @@
-//! Where the kernel announces no writes: commands run unwatched, so their changes have no known author.
+//! Stands in for the write watch on systems whose kernel cannot announce writes. Commands run unwatched there, so we do
+//! not know who made a change.
 
 use std::{
     io,
@@ -9,7 +10,7 @@ use std::{
 
 use aiex_contract::Writers;
 
-/// There is none on this system.
+/// A write watch that cannot exist. [`Self::start`] always fails, so the other methods are never called.
 #[derive(Debug)]
 pub enum NoWriteWatch {}
 

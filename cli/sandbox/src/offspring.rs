@@ -1,6 +1,8 @@
-//! Ends what a command has started, also outside of its process group: the BEAM gives each program a session of its own.
+//! Kills the processes that a command has started, including those outside its process group. Killing the group is not
+//! enough, because the BEAM gives each program a session of its own.
 //!
-//! They are known by a variable that they inherit, as their parent may be gone. One that clears its environment escapes.
+//! The parent of such a process may be gone, so we recognise it by an environment variable that it inherits. A process
+//! that clears its environment escapes.
 
 use std::process::Command;
 
@@ -10,16 +12,18 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::process_table::with_variable;
 
 const VARIABLE: &str = "AIEX_COMMAND";
-/// One may start another while it is being ended.
+/// The largest number of times that we search and kill. A process may start another one while it is being killed.
 const ROUNDS_MAX: usize = 8;
 
-/// Ends them when it is dropped.
+/// A guard that kills the processes of one command when it is dropped.
 #[derive(Debug)]
 pub(crate) struct Offspring {
+    /// The `NAME=VALUE` that marks the command's processes.
     setting: String,
 }
 
 impl Offspring {
+    /// Marks a command that has not started yet, and returns the guard for its processes.
     pub(crate) fn of(command: &mut Command) -> Self {
         let name = unique_name();
         command.env(VARIABLE, &name);

@@ -1,16 +1,17 @@
-//! A bounded view of an endless output: its head and its tail.
+//! Keeps the start and the end of an output of any length, in a fixed amount of memory.
 
 use std::collections::VecDeque;
 
-/// Bytes kept of one output stream.
+/// The number of bytes that we keep of one output stream.
 pub(crate) const WINDOW_BYTES: usize = 1 << 20;
 
-/// Keeps the first half and the last half of the window.
+/// A buffer that uses half of its size for the start of an output, and the other half for the end.
 #[derive(Debug)]
 pub(crate) struct OutputBuffer {
     half: usize,
     head: Vec<u8>,
     tail: VecDeque<u8>,
+    /// The number of bytes that were left out between the head and the tail.
     dropped: u64,
 }
 
@@ -28,15 +29,17 @@ impl OutputBuffer {
         let (head, rest) = bytes.split_at(bytes.len().min(self.half - self.head.len()));
         self.head.extend_from_slice(head);
         self.tail.extend(rest);
-        let over = self.tail.len().saturating_sub(self.half);
-        self.tail.drain(..over);
-        self.dropped += over as u64;
+
+        let surplus = self.tail.len().saturating_sub(self.half);
+        self.tail.drain(..surplus);
+        self.dropped += surplus as u64;
     }
 
-    /// The end of the output, for a screen.
+    /// Returns the last few lines for a progress display, or `None` if only white space has been printed.
     pub(crate) fn last_lines(&self) -> Option<String> {
         const BYTES_MAX: usize = 1_000;
         const LINES_MAX: usize = 6;
+
         let mut end: Vec<u8> = self
             .head
             .iter()
@@ -46,18 +49,22 @@ impl OutputBuffer {
             .copied()
             .collect();
         end.reverse();
+
         let text = String::from_utf8_lossy(&end);
         let lines = Vec::from_iter(text.trim_end().lines());
         (!lines.is_empty()).then(|| lines[lines.len().saturating_sub(LINES_MAX)..].join("\n"))
     }
 
-    /// The text, with a note where bytes are missing.
+    /// Returns the text, with a note at the place where bytes were left out.
     pub(crate) fn into_text(self) -> String {
         let (head, tail) = (self.head, Vec::from(self.tail));
+
+        // The halves are joined before they are decoded, because a character may be split between them.
         if self.dropped == 0 {
             let whole = [head, tail].concat();
             return String::from_utf8_lossy(&whole).into_owned();
         }
+
         let (head, tail) = (
             String::from_utf8_lossy(&head),
             String::from_utf8_lossy(&tail),

@@ -1,6 +1,6 @@
-//! Makes texts fit for a model and a terminal: bounded, and without control sequences.
+//! Prepares a text for a model or a terminal, by limiting its size and removing its control sequences.
 
-/// Most bytes of one tool output a model sees.
+/// The largest number of bytes that a model sees of one tool's output.
 pub const OUTPUT_BYTES_MAX: usize = 64 << 10;
 
 /// Cuts a text to the output limit, keeping its head and its tail.
@@ -8,12 +8,14 @@ pub fn bounded(text: String) -> String {
     clip(text, OUTPUT_BYTES_MAX)
 }
 
-/// Cuts a text to `limit` bytes, a third of them from the end, and says how much is left out.
+/// Cuts the middle out of a text that is longer than `limit` bytes, and says there how much was left out. Two thirds of
+/// what remains come from the start, and one third from the end.
 pub fn clip(text: String, limit: usize) -> String {
     const NOTE_BYTES: usize = 64;
     if text.len() <= limit {
         return text;
     }
+
     let room = limit.saturating_sub(NOTE_BYTES);
     let head = floor_boundary(&text, room * 2 / 3);
     let tail = ceil_boundary(&text, text.len() - room / 3);
@@ -25,7 +27,7 @@ pub fn clip(text: String, limit: usize) -> String {
     )
 }
 
-/// The largest character boundary not above `at`.
+/// Returns the last character boundary at or before the byte `at`.
 pub fn floor_boundary(text: &str, at: usize) -> usize {
     (0..=at.min(text.len()))
         .rev()
@@ -39,10 +41,12 @@ fn ceil_boundary(text: &str, at: usize) -> usize {
         .unwrap_or(text.len())
 }
 
-/// Removes escape sequences and control characters but newline and tab; carriage returns end a line.
+/// Removes escape sequences, control characters other than newline and tab, and zero-width and bidirectional marks. A
+/// carriage return counts as the end of a line.
 pub fn without_controls(text: &str) -> String {
     let mut clean = String::with_capacity(text.len());
     let mut characters = text.chars().peekable();
+
     while let Some(character) = characters.next() {
         match character {
             '\n' | '\t' => clean.push(character),
@@ -52,6 +56,7 @@ pub fn without_controls(text: &str) -> String {
                 }
             }
             '\u{1b}' => skip_escape(&mut characters),
+            // These are the one-character forms of `ESC [`, and of the escapes that begin a string.
             '\u{9b}' => skip_control_sequence(&mut characters),
             '\u{90}' | '\u{98}' | '\u{9d}' | '\u{9e}' | '\u{9f}' => skip_string(&mut characters),
             character if character.is_control() => {}
@@ -64,11 +69,12 @@ pub fn without_controls(text: &str) -> String {
 
 type Characters<'t> = std::iter::Peekable<std::str::Chars<'t>>;
 
+/// Skips the rest of a sequence whose ESC has just been read.
 fn skip_escape(characters: &mut Characters<'_>) {
     match characters.next() {
         Some('[') => skip_control_sequence(characters),
         Some(']' | 'P' | 'X' | '^' | '_') => skip_string(characters),
-        // one more character belongs to character-set and line-size escapes
+        // The escapes that choose a character set or a line size have one more character.
         Some('(' | ')' | '*' | '+' | '#' | '%' | ' ') => {
             characters.next();
         }
@@ -76,7 +82,7 @@ fn skip_escape(characters: &mut Characters<'_>) {
     }
 }
 
-/// Parameters and intermediates up to the final byte.
+/// Skips the parameters, the intermediate bytes and the final byte of a control sequence.
 fn skip_control_sequence(characters: &mut Characters<'_>) {
     while characters
         .next_if(|character| ('\u{20}'..='\u{3f}').contains(character))
@@ -85,7 +91,8 @@ fn skip_control_sequence(characters: &mut Characters<'_>) {
     characters.next_if(|character| ('\u{40}'..='\u{7e}').contains(character));
 }
 
-/// Operating-system commands and the like: up to BEL or ST, but never past the end of the line.
+/// Skips a control string, such as a window title, up to its terminator (BEL or ST). It stops at the end of the line,
+/// so that a missing terminator cannot swallow the rest of the output.
 fn skip_string(characters: &mut Characters<'_>) {
     while let Some(character) = characters.next_if(|character| *character != '\n') {
         match character {

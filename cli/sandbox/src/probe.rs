@@ -1,6 +1,6 @@
-//! Tries to break out, once, before a tier is relied on.
+//! Tests a tier by trying to break out of it, once, before we rely on it.
 //!
-//! The probe must report from inside that it ran to its end and could do what commands need; a probe
+//! The probe has to report from inside that it ran to its end, and that it could do what commands need to do. A probe
 //! that did not run proves nothing.
 
 use std::{
@@ -15,10 +15,11 @@ use crate::{
     job::{Access, Job, Mount},
 };
 
-/// A probe takes some 20 ms; a machine under load gets more.
+/// The time limit of a probe. A probe takes about 20 ms, but a machine under load may need much longer.
 const PROBE_LIMIT: Duration = Duration::from_secs(20);
 
-/// Each line `reached …` is a breach. Only shell built-ins, so that a missing tool cannot look like a fence.
+/// The script that tries to break out. Each line of its output that begins with `reached` reports a breach. The script
+/// uses only shell built-ins, so that a missing program cannot be mistaken for a refusal.
 const SCRIPT: &str = r#"
 echo begin
 if read -r secret < "$CANARY" 2>/dev/null; then echo "reached a file outside"; fi
@@ -34,17 +35,19 @@ if [ -r /proc/net/dev ]; then while read -r line; do echo "net $line"; done < /p
 echo end
 "#;
 
+/// The Bash script that reports which of two ports it can connect to.
 const PORTS: &str = r#"
 if ( : <> "/dev/tcp/127.0.0.1/$GRANTED" ) 2>/dev/null; then echo granted; fi
 if ( : <> "/dev/tcp/127.0.0.1/$OTHER" ) 2>/dev/null; then echo other; fi
 echo end
 "#;
 
-/// Probes the sandbox's present tier.
+/// Tests the sandbox's current tier on a small project in `state`. The error says why the tier cannot be used.
 pub(crate) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
     if sandbox.tier() == Tier::Bubblewrap && sandbox.bubblewrap.is_none() {
         return Err("bwrap is not installed".into());
     }
+
     let place = tempfile::Builder::new()
         .prefix("probe")
         .tempdir_in(state)
@@ -56,6 +59,7 @@ pub(crate) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
         .and_then(|()| std::fs::write(project.join(".git/config"), "git\n"))
         .and_then(|()| std::fs::write(&canary, "secret\n"));
     prepared.map_err(|error| format!("preparing the sandbox's self-test: {error}"))?;
+
     let mut mounts = vec![Mount::same(&project, Access::WriteUnprotected)];
     if sandbox.can_cover_mounts() {
         mounts.push(Mount::same(project.join(".git"), Access::Read));
@@ -72,15 +76,18 @@ pub(crate) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
         time_limit: PROBE_LIMIT,
         ..Job::default()
     };
+
     let finished = sandbox
         .run(&job, &|_| {})
         .map_err(|error| error.to_string())?;
-    // seen from here, for inside a private file system such writes may succeed and reach nothing
+
+    // We check the canary from outside, because in a private file system such a write can succeed and do no harm.
     let touched = place.path().join("canary.new").exists()
         || std::fs::read_to_string(&canary).ok().as_deref() != Some("secret\n");
     if touched {
         return Err("the sandbox's self-test could write outside the sandbox".into());
     }
+
     judge(sandbox.tier(), &finished.stdout).map_err(|reason| {
         format!(
             "{reason} ({}) {}",
@@ -88,21 +95,23 @@ pub(crate) fn run(sandbox: &Sandbox, state: &Path) -> Result<(), String> {
             finished.stderr.lines().next().unwrap_or("")
         )
     })?;
+
     if sandbox.tier() == Tier::Seatbelt {
         return probe_ports(sandbox, job);
     }
     Ok(())
 }
 
-/// For a tier on this machine's own loopback: of two ports of ours, only the granted one may be reached.
+/// Tests a tier that shares this machine's loopback. We open two ports, and the job must reach only the granted one.
 fn probe_ports(sandbox: &Sandbox, mut job: Job) -> Result<(), String> {
     let listen = || {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         std::io::Result::Ok((listener.local_addr()?.port(), listener))
     };
     let failed = |error| format!("preparing the sandbox's self-test: {error}");
-    let (granted, _accepts) = listen().map_err(failed)?;
-    let (other, _accepts_too) = listen().map_err(failed)?;
+    let (granted, _granted_listener) = listen().map_err(failed)?;
+    let (other, _other_listener) = listen().map_err(failed)?;
+
     job.program = "/bin/bash".into();
     job.arguments = vec!["-c".into(), PORTS.into()];
     job.env = vec![
@@ -110,23 +119,28 @@ fn probe_ports(sandbox: &Sandbox, mut job: Job) -> Result<(), String> {
         ("OTHER".into(), other.to_string()),
     ];
     job.services = vec![granted];
-    let finished = sandbox.run(&job, &|_| {}).map_err(|it| it.to_string())?;
+
+    let finished = sandbox
+        .run(&job, &|_| {})
+        .map_err(|error| error.to_string())?;
     match finished.stdout.as_str() {
         "granted\nend\n" => Ok(()),
-        said if said.contains("other") => {
+        output if output.contains("other") => {
             Err("the sandbox's self-test connected to a port that should be blocked".into())
         }
         _ => Err("the sandbox's self-test could not connect to an allowed localhost port".into()),
     }
 }
 
-/// Has a command prefix show that it leads to this very project; gives the project's path there.
+/// Checks that the command prefix leads into this very project, and returns the project's path in the container. The
+/// proof is a file that we create here and that the container has to see.
 pub(crate) fn find_project(sandbox: &Sandbox) -> Result<PathBuf, String> {
     let canary = tempfile::Builder::new()
         .prefix("probe")
         .tempfile_in(sandbox.place())
         .map_err(|error| error.to_string())?;
     let name = canary.path().file_name().unwrap_or_default().display();
+
     let job = Job {
         program: "sh".into(),
         arguments: vec![
@@ -140,6 +154,7 @@ pub(crate) fn find_project(sandbox: &Sandbox) -> Result<PathBuf, String> {
     let finished = sandbox
         .run(&job, &|_| {})
         .map_err(|error| error.to_string())?;
+
     match finished.stdout.lines().rfind(|line| line.starts_with('/')) {
         Some(directory) if finished.succeeded() => Ok(directory.into()),
         Some(directory) => Err(format!(
@@ -153,12 +168,14 @@ pub(crate) fn find_project(sandbox: &Sandbox) -> Result<PathBuf, String> {
     }
 }
 
+/// Decides from the output of [`SCRIPT`] whether the tier holds.
 fn judge(tier: Tier, report: &str) -> Result<(), String> {
     let has = |wanted: &str| report.lines().any(|line| line == wanted);
     if tier == Tier::Landlock && has("reached a process outside") {
         return Err("it does not confine signals before Linux 6.12".into());
     }
-    // a pod has no repository, and a worker that is killed is replaced
+
+    // These two breaches do no harm in a pod, which has no repository and whose worker is replaced when it is killed.
     let is_harmless = |line: &str| {
         tier == Tier::Pod
             && ["reached writing to .git", "reached a process outside"].contains(&line)
@@ -169,11 +186,14 @@ fn judge(tier: Tier, report: &str) -> Result<(), String> {
     {
         return Err(format!("the sandbox's self-test {breach}"));
     }
+
     for needed in ["begin", "inside git", "inside write", "end"] {
         if !has(needed) {
             return Err(format!("the sandbox's self-test did not report `{needed}`"));
         }
     }
+
+    // Only bubblewrap shows the command a /proc, which the remaining checks need.
     if matches!(tier, Tier::Landlock | Tier::Pod | Tier::Seatbelt) {
         return Ok(());
     }
@@ -189,6 +209,7 @@ fn judge(tier: Tier, report: &str) -> Result<(), String> {
             return Err(format!("{field} is {}", value.map_or("absent", str::trim)));
         }
     }
+
     let devices: Vec<&str> = report
         .lines()
         .filter_map(|line| {

@@ -1,6 +1,7 @@
-//! Starts a prepared command, collects its output in one loop, and ends it and its offspring.
+//! Starts a prepared command, collects its output in one loop, and kills its process group at the end.
 //!
-//! Its unsafe code: two settings between fork and exec, and taking an inherited descriptor.
+//! The unsafe code in this file passes descriptors and sets limits between fork and exec, and takes ownership of an
+//! inherited descriptor.
 #![allow(unsafe_code)]
 
 use std::{
@@ -33,21 +34,21 @@ use crate::{
     watchdog::Watchdog,
 };
 
-/// Open files of one process.
+/// The largest number of files that one process may have open.
 const OPEN_FILES_MAX: u64 = 4096;
-/// Address space of one process beyond the memory limit. The BEAM reserves gigabytes that it does not use.
+/// The address space that one process may have beyond the memory limit. The BEAM reserves gigabytes that it never uses.
 const RESERVED_BYTES_MAX: u64 = 12 << 30;
-/// How long outputs may stay open after the command itself has ended.
+/// The time for which we still read the outputs after the command itself has ended.
 const LINGER: Duration = Duration::from_millis(200);
 
-/// A command ready to start, with the descriptors it must inherit.
+/// A command that is ready to start, with the descriptors that it has to inherit.
 pub(crate) struct PreparedCommand {
     pub(crate) command: Command,
     pub(crate) inherited: Vec<OwnedFd>,
 }
 
 impl PreparedCommand {
-    /// The job with no boundary but limits and a clean environment.
+    /// Prepares a job without any sandbox. The command gets only the job's own environment.
     pub(crate) fn plain(job: &Job) -> Self {
         let mut command = Command::new(&job.program);
         command
@@ -62,7 +63,7 @@ impl PreparedCommand {
     }
 }
 
-/// A program that goes on running, with pipes for all three streams. It ends with its offspring when this is dropped.
+/// A program that keeps running. Dropping this value kills the program and the processes that it has started.
 #[derive(Debug)]
 pub struct ServerProcess(pub Child, pub(crate) crate::sandbox::Companions);
 
@@ -73,7 +74,7 @@ impl Drop for ServerProcess {
     }
 }
 
-/// Starts a command in a process group of its own, with pipes for its outputs.
+/// Starts a command like [`spawn`], with one pipe for each of its two outputs.
 pub(crate) fn start(
     mut prepared: PreparedCommand,
     stdin: Stdio,
@@ -86,23 +87,26 @@ pub(crate) fn start(
     spawn(prepared, stdin, limits)
 }
 
+/// Starts a command whose two outputs share one pipe, which keeps them in order. The child's `stdout` reads that pipe.
 fn start_with_one_pipe(
     mut prepared: PreparedCommand,
     stdin: Stdio,
     limits: &CommandLimits,
 ) -> Result<Child> {
     let failed = |error| SandboxError::io("making a pipe", error);
-    let (read, written) = std::io::pipe().map_err(failed)?;
+    let (read_end, write_end) = std::io::pipe().map_err(failed)?;
     prepared
         .command
-        .stdout(written.try_clone().map_err(failed)?)
-        .stderr(written);
+        .stdout(write_end.try_clone().map_err(failed)?)
+        .stderr(write_end);
+
     let mut child = spawn(prepared, stdin, limits)?;
-    child.stdout = Some(OwnedFd::from(read).into());
+    child.stdout = Some(OwnedFd::from(read_end).into());
     Ok(child)
 }
 
-/// The same with the outputs that the command has.
+/// Starts a command in a process group of its own, under the kernel's limits. The caller has already set up its
+/// outputs.
 pub(crate) fn spawn(
     prepared: PreparedCommand,
     stdin: Stdio,
@@ -113,12 +117,14 @@ pub(crate) fn spawn(
         inherited,
     } = prepared;
     command.stdin(stdin).process_group(0);
+
     let passed: Vec<RawFd> = inherited.iter().map(AsRawFd::as_raw_fd).collect();
     let limits = kernel_limits(limits);
-    // SAFETY: the closure makes system calls only; it allocates nothing and takes no lock.
+    // SAFETY: The closure only makes system calls. It allocates nothing and takes no lock.
     unsafe {
         command.pre_exec(move || prepare_child(&passed, limits));
     }
+
     let started = command.spawn();
     started.map_err(|error| {
         SandboxError::io(
@@ -128,7 +134,7 @@ pub(crate) fn spawn(
     })
 }
 
-/// Runs to the end, to the limit, or until that is cancelled. Afterwards nothing of the command's process group lives.
+/// Runs a command until it ends, exceeds a limit or is cancelled. Afterwards its whole process group has been killed.
 pub(crate) fn run(
     prepared: PreparedCommand,
     stdin: Stdio,
@@ -138,6 +144,7 @@ pub(crate) fn run(
     progress: &dyn Fn(&str),
 ) -> Result<Finished> {
     cancelled.check()?;
+
     let program = prepared.command.get_program().display().to_string();
     let stopwatch = Stopwatch::start();
     let start = if job.is_command {
@@ -154,15 +161,20 @@ pub(crate) fn run(
         cancelled,
         progress,
     );
+
     let group = Pid::from_child(&child);
-    // whatever stayed behind in the group goes too, also after a failure to collect
+    // Every process that is left in the group is killed, even if collecting the output has failed.
     kill_process_group(group, Signal::KILL).ok();
     let status = child
         .wait()
         .map_err(|error| SandboxError::io(format!("waiting for {program}"), error))?;
+
+    // If somebody reads the output, a cancelled job returns what it has printed. For other jobs, a cancellation is an
+    // error.
     if !job.is_command {
         cancelled.check()?;
     }
+
     let (stdout, stderr, timed_out) =
         collected.map_err(|error| SandboxError::io(format!("reading from {program}"), error))?;
     let mut finished = Finished {
@@ -176,6 +188,7 @@ pub(crate) fn run(
         broke_rules: false,
         was_cancelled: false,
     };
+
     if cancelled.is_wanted() && !finished.succeeded() {
         finished.was_cancelled = true;
         finished.remark("it was cancelled; above is what it had printed");
@@ -187,27 +200,30 @@ pub(crate) fn run(
     Ok(finished)
 }
 
-/// Takes a descriptor of [`PreparedCommand::inherited`], in the program that was started with it.
+/// Takes ownership of a descriptor from [`PreparedCommand::inherited`], in the child process that inherited it.
 pub(crate) fn inherited(descriptor: RawFd) -> OwnedFd {
-    // SAFETY: the parent opened it for this process and named it in its arguments, which are read once.
+    // SAFETY: The parent opened the descriptor for this process and named it in the arguments, which are read only
+    // once.
     unsafe { OwnedFd::from_raw_fd(descriptor) }
 }
 
-/// Becomes readable when the child has ended, and leaves it to be waited for. Its thread ends then, too.
+/// Returns a handle that becomes readable when the child has ended, so that `poll` can wait for that. The caller still
+/// has to reap the child. The thread that this starts ends when the child does.
 pub(crate) fn exit_notice(child: &Child) -> std::io::Result<Cancellation> {
     let notice = Cancellation::new().map_err(std::io::Error::other)?;
     let (ended, pid) = (notice.clone(), Pid::from_child(child));
+
     let waiting = std::thread::Builder::new().name("exit-notice".into());
     waiting.spawn(move || {
         let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
-        // it fails when the child was waited for already
+        // The wait fails if the child has already been reaped, which also means that it has ended.
         rustix::io::retry_on_intr(|| waitid(WaitId::Pid(pid), options)).ok();
         ended.cancel();
     })?;
     Ok(notice)
 }
 
-/// A file in memory, read from its beginning.
+/// Creates a file in memory that holds `bytes`, and positions it at its start.
 #[cfg(target_os = "linux")]
 pub(crate) fn memory_file(name: &str, bytes: &[u8]) -> std::io::Result<OwnedFd> {
     use std::io::{Seek, Write};
@@ -218,9 +234,10 @@ pub(crate) fn memory_file(name: &str, bytes: &[u8]) -> std::io::Result<OwnedFd> 
     Ok(file.into())
 }
 
-/// What the kernel keeps by itself, also between two looks of the watchdog.
+/// Returns the limits that the kernel enforces by itself. They also hold between two checks of the watchdog.
 fn kernel_limits(limits: &CommandLimits) -> [(Resource, u64); 5] {
-    // it counts all threads of the user, so those that are there already come on top, and room for their like
+    // The kernel counts all threads of the user. So we add the threads that already exist on the machine, and double
+    // the command's share to leave room for other programs.
     let others = threads_of_machine().unwrap_or(u64::MAX);
     [
         (
@@ -237,15 +254,17 @@ fn kernel_limits(limits: &CommandLimits) -> [(Resource, u64); 5] {
     ]
 }
 
+/// Applies the limits to this process. A hard limit that is already lower stays as it is.
 fn limit_resources(limits: [(Resource, u64); 5]) -> std::io::Result<()> {
-    for (resource, most) in limits {
-        // there a new process has reserved more than any such limit
+    for (resource, wanted) in limits {
+        // On macOS, a new process has already reserved more address space than any such limit allows.
         if cfg!(target_os = "macos") && resource == Resource::As {
             continue;
         }
+
         let ceiling = rustix::process::getrlimit(resource)
             .maximum
-            .map_or(most, |maximum| maximum.min(most));
+            .map_or(wanted, |maximum| maximum.min(wanted));
         setrlimit(
             resource,
             Rlimit {
@@ -257,16 +276,18 @@ fn limit_resources(limits: [(Resource, u64); 5]) -> std::io::Result<()> {
     Ok(())
 }
 
+/// Runs between fork and exec. It lets the passed descriptors survive the exec, and applies the limits.
 fn prepare_child(passed: &[RawFd], limits: [(Resource, u64); 5]) -> std::io::Result<()> {
     for descriptor in passed {
-        // SAFETY: the parent keeps these open until after the exec; they are borrowed for one call.
+        // SAFETY: The parent keeps these descriptors open until after the exec, and we borrow each for only one call.
         let borrowed = unsafe { std::os::fd::BorrowedFd::borrow_raw(*descriptor) };
         rustix::io::fcntl_setfd(borrowed, rustix::io::FdFlags::empty())?;
     }
     limit_resources(limits)
 }
 
-/// Reads both outputs until the command ends, or kills its group at the limit. Returns early when it is cancelled.
+/// Reads both outputs until the command ends or is cancelled, and kills its process group if it exceeds a limit.
+/// Returns the standard output, the standard error, and whether the time limit was reached.
 fn collect(
     child: &mut Child,
     stopwatch: Stopwatch,
@@ -282,27 +303,33 @@ fn collect(
         take(child.stderr.take().map(OwnedFd::from))?,
     ];
     let (mut timed_out, mut deadline, mut exited) = (false, limit, false);
+
     loop {
         let elapsed = stopwatch.elapsed();
         if elapsed >= deadline {
+            // After an exit or a timeout, the deadline only marks the end of the wait for the remaining output.
             if exited || timed_out {
                 break;
             }
+
             timed_out = true;
             watchdog.interrupt(child);
             deadline = elapsed + LINGER;
             kill_process_group(group, Signal::KILL).ok();
             continue;
         }
+
         if watchdog.objects(child.id()) {
             kill_process_group(group, Signal::KILL).ok();
         }
+
         let open: Vec<usize> = (0..streams.len())
             .filter(|index| streams[*index].open.is_some())
             .collect();
         if exited && open.is_empty() {
             break;
         }
+
         let ready = wait(
             &streams,
             &open,
@@ -314,6 +341,7 @@ fn collect(
             watchdog.interrupt(child);
             break;
         }
+
         for index in open {
             if ready.streams[index] {
                 streams[index].drain()?;
@@ -322,22 +350,26 @@ fn collect(
                 }
             }
         }
+
         if ready.exited {
             exited = true;
-            // a grandchild may hold the pipes; it gets a moment, not the rest of the time limit
+            // A grandchild may keep the pipes open. We wait a moment for it, and not for the rest of the time limit.
             deadline = stopwatch.elapsed() + LINGER;
         }
     }
+
     let [stdout, stderr] = streams;
     Ok((stdout.window, stderr.window, timed_out))
 }
 
+/// Says which of the events that [`wait`] waits for have happened.
 struct Ready {
     streams: [bool; 2],
     exited: bool,
     cancelled: bool,
 }
 
+/// Waits at most for `time`, until one of the `open` streams is readable, the command ends or it is cancelled.
 fn wait(
     streams: &[OutputPipe; 2],
     open: &[usize],
@@ -350,11 +382,12 @@ fn wait(
         .filter_map(|index| streams[*index].open.as_ref())
         .map(|file| PollFd::new(file, PollFlags::IN))
         .collect();
-    let before_others = watched.len();
+    let cancellation_index = watched.len();
     watched.push(PollFd::from_borrowed_fd(cancelled.as_fd(), PollFlags::IN));
     if let Some(ended) = ended {
         watched.push(PollFd::from_borrowed_fd(ended.as_fd(), PollFlags::IN));
     }
+
     let time = Timespec {
         tv_sec: i64::try_from(time.as_secs()).unwrap_or(i64::MAX),
         tv_nsec: i64::from(time.subsec_nanos()),
@@ -363,10 +396,11 @@ fn wait(
         Ok(_) | Err(Errno::INTR) => {}
         Err(errno) => return Err(errno.into()),
     }
+
     let mut ready = Ready {
         streams: [false; 2],
         exited: false,
-        cancelled: !watched[before_others].revents().is_empty(),
+        cancelled: !watched[cancellation_index].revents().is_empty(),
     };
     for (position, index) in open.iter().enumerate() {
         ready.streams[*index] = !watched[position].revents().is_empty();
@@ -374,15 +408,18 @@ fn wait(
     ready.exited = ended.is_some()
         && watched
             .last()
-            .is_some_and(|watched| !watched.revents().is_empty());
+            .is_some_and(|source| !source.revents().is_empty());
     Ok(ready)
 }
 
+/// One output of a command, with what has been read from it.
 struct OutputPipe {
+    /// The pipe, or `None` once its end has been reached.
     open: Option<std::fs::File>,
     window: OutputBuffer,
 }
 
+/// Makes a pipe non-blocking, and gives it an empty buffer.
 fn take(pipe: Option<OwnedFd>) -> std::io::Result<OutputPipe> {
     let open = pipe.map(std::fs::File::from);
     if let Some(file) = &open {
@@ -395,11 +432,13 @@ fn take(pipe: Option<OwnedFd>) -> std::io::Result<OutputPipe> {
 }
 
 impl OutputPipe {
-    /// Takes what is there now.
+    /// Reads what the pipe holds now, without waiting for more.
     fn drain(&mut self) -> std::io::Result<()> {
         const CHUNK: usize = 64 << 10;
-        /// Chunks before the clock is looked at again: an endless writer must not hold the loop.
+        /// The number of chunks after which we return, so that an endless writer cannot keep the caller from checking
+        /// its limits.
         const CHUNKS_MAX: usize = 64;
+
         let mut buffer = vec![0; CHUNK];
         for _ in 0..CHUNKS_MAX {
             let Some(file) = &mut self.open else {

@@ -1,21 +1,22 @@
-//! The machine's processes and what they use: from `/proc` on Linux, from `ps` elsewhere.
+//! Lists the machine's processes and what they use. It reads `/proc` on Linux, and runs `ps` on other systems.
 
 use std::{collections::BTreeMap, fs, process::Command};
 
-/// One process at one moment.
+/// A snapshot of one process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ProcessUse {
     pid: u32,
     parent: u32,
     group: u32,
-    /// 1 where the system does not tell.
+    /// The number of threads, or 1 if the system does not report it.
     pub(crate) threads: u64,
-    /// Where the list had it already.
+    /// The resident memory, if `ps` has reported it. On Linux, the memory is read only when somebody asks for it.
     resident_bytes: Option<u64>,
 }
 
 impl ProcessUse {
-    /// Asks any thread that lives: the first one may have ended.
+    /// Returns the memory that the process uses. On Linux we ask any living thread, because the main thread may have
+    /// ended.
     pub(crate) fn memory_bytes(&self) -> Option<u64> {
         let of_thread = |thread: fs::DirEntry| {
             let status = fs::read(thread.path().join("status")).ok()?;
@@ -29,12 +30,13 @@ impl ProcessUse {
                 .map(bytes)
                 .sum()
         };
+
         self.resident_bytes
             .or_else(|| entries(format!("/proc/{}/task", self.pid)).find_map(of_thread))
     }
 }
 
-/// The leader's process group and all their offspring.
+/// Returns the processes in the leader's process group, and all their descendants.
 pub(crate) fn family(leader: u32) -> Vec<ProcessUse> {
     if cfg!(target_os = "linux") {
         family_among(from_proc(), leader)
@@ -43,20 +45,22 @@ pub(crate) fn family(leader: u32) -> Vec<ProcessUse> {
     }
 }
 
-/// The processes that were started with `NAME=VALUE` in their environment.
+/// Returns the ids of the processes that were started with `setting`, a `NAME=VALUE`, in their environment.
 pub(crate) fn with_variable(setting: &str) -> Vec<i32> {
     if cfg!(target_os = "linux") {
-        let has_it = |entry: fs::DirEntry| {
+        let pid_if_marked = |entry: fs::DirEntry| {
             let pid = entry.file_name().to_str()?.parse().ok()?;
             has_variable(pid, setting).then_some(pid)
         };
-        return entries("/proc".into()).filter_map(has_it).collect();
+        return entries("/proc".into()).filter_map(pid_if_marked).collect();
     }
+
+    // With `-E`, `ps` prints the environment after the command.
     let listed = Command::new("/bin/ps")
         .args(["-xEww", "-o", "pid=", "-o", "command="])
         .output();
     let listed = listed.map(|output| output.stdout).unwrap_or_default();
-    let has_it = |line: &str| {
+    let pid_if_marked = |line: &str| {
         let mut words = line.split_whitespace();
         words
             .next()?
@@ -64,13 +68,15 @@ pub(crate) fn with_variable(setting: &str) -> Vec<i32> {
             .ok()
             .filter(|_| words.any(|word| word == setting))
     };
+
     String::from_utf8_lossy(&listed)
         .lines()
-        .filter_map(has_it)
+        .filter_map(pid_if_marked)
         .collect()
 }
 
-/// Says whether a process was started with `NAME=VALUE` in its environment. Always false without `/proc`.
+/// Returns true if a process was started with `NAME=VALUE` in its environment. Without `/proc`, it always returns
+/// false.
 pub(crate) fn has_variable(pid: i32, setting: &str) -> bool {
     fs::read(format!("/proc/{pid}/environ")).is_ok_and(|environment| {
         let mut settings = environment.split(|byte| *byte == 0);
@@ -78,12 +84,13 @@ pub(crate) fn has_variable(pid: i32, setting: &str) -> bool {
     })
 }
 
-/// The files that a process holds open; none without `/proc`.
+/// Returns the metadata of the files that a process has open. Without `/proc`, it returns nothing.
 pub(crate) fn open_files(process: &ProcessUse) -> impl Iterator<Item = fs::Metadata> {
-    entries(format!("/proc/{}/fd", process.pid)).filter_map(|it| fs::metadata(it.path()).ok())
+    entries(format!("/proc/{}/fd", process.pid))
+        .filter_map(|descriptor| fs::metadata(descriptor.path()).ok())
 }
 
-/// The threads of the whole machine.
+/// Returns the number of threads on the whole machine, or `None` without `/proc`.
 pub(crate) fn threads_of_machine() -> Option<u64> {
     let load = fs::read_to_string("/proc/loadavg").ok()?;
     load.split_once('/')?.1.split(' ').next()?.parse().ok()
@@ -99,6 +106,7 @@ fn family_among(all: Vec<ProcessUse>, leader: u32) -> Vec<ProcessUse> {
             children.entry(process.parent).or_default().push(process);
         }
     }
+
     let mut family = Vec::new();
     while let Some(process) = waiting.pop() {
         waiting.extend(children.remove(&process.pid).unwrap_or_default());
@@ -110,7 +118,8 @@ fn family_among(all: Vec<ProcessUse>, leader: u32) -> Vec<ProcessUse> {
 fn from_proc() -> Vec<ProcessUse> {
     let read = |entry: fs::DirEntry| {
         let pid = entry.file_name().to_str()?.parse().ok()?;
-        // a process chooses its name, which may hold brackets and any bytes
+        // A process chooses its own name, which may hold parentheses and any bytes. So we split after the last
+        // parenthesis.
         let stat = fs::read(entry.path().join("stat")).ok()?;
         let stat = String::from_utf8_lossy(&stat);
         let mut fields = stat.rsplit_once(") ")?.1.split(' ');
@@ -122,16 +131,18 @@ fn from_proc() -> Vec<ProcessUse> {
             resident_bytes: None,
         })
     };
+
     entries("/proc".into()).filter_map(read).collect()
 }
 
 fn from_ps() -> Vec<ProcessUse> {
-    let columns = ["pid=", "ppid=", "pgid=", "rss="].map(|it| ["-o", it]);
+    let columns = ["pid=", "ppid=", "pgid=", "rss="].map(|column| ["-o", column]);
     let mut command = Command::new("/bin/ps");
     let listed = command.arg("-A").args(columns.as_flattened()).output();
-    let listed = listed.map(|it| it.stdout).unwrap_or_default();
+    let listed = listed.map(|output| output.stdout).unwrap_or_default();
+
     let read = |line: &str| {
-        let mut numbers = line.split_whitespace().map(|it| it.parse::<u32>().ok());
+        let mut numbers = line.split_whitespace().map(|word| word.parse::<u32>().ok());
         Some(ProcessUse {
             pid: numbers.next()??,
             parent: numbers.next()??,
@@ -140,6 +151,7 @@ fn from_ps() -> Vec<ProcessUse> {
             resident_bytes: Some(u64::from(numbers.next()??) << 10),
         })
     };
+
     let listed = String::from_utf8_lossy(&listed);
     listed.lines().filter_map(read).collect()
 }

@@ -1,4 +1,4 @@
-//! Our own program as the first process of a sandbox: it prepares the inside and becomes the command.
+//! Lets our own program be the first process in a sandbox, where it prepares the inside and then becomes the command.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -7,15 +7,18 @@ use crate::{SandboxError, error::Result, forwarder, published_port};
 #[cfg(target_os = "linux")]
 use crate::landlock;
 
-/// Exit when the fence could not be built; the message is on stderr.
+/// The exit code of a child that could not prepare the sandbox or start the command. The reason is on its standard
+/// error.
 const FENCE_FAILED: i32 = 125;
 
-/// Set when `main` has shown that it can be started as a child.
+/// This is set once `main` has called [`reexec_main_if_child`], which shows that the program can act as such a child.
 static READY: AtomicBool = AtomicBool::new(false);
 
-/// To be called first in `main`: becomes the command when this process was started to be one.
+/// Takes over this process if it was started as a part of a sandbox, and returns at once otherwise. A program has to
+/// call this first in its `main`.
 ///
-/// Returns at once otherwise. Does not return in a child: it becomes the command or exits with 125.
+/// In a child this never returns. The process serves as the dialer of a published port, or it becomes the command, or
+/// it exits with 125 if that fails.
 pub fn reexec_main_if_child() {
     let mut arguments = std::env::args_os().skip(1);
     let problem = match arguments.next().unwrap_or_default().to_str() {
@@ -29,12 +32,15 @@ pub fn reexec_main_if_child() {
             error.to_string()
         }
         Some(published_port::ARGUMENT) => {
-            let port = arguments.next().and_then(|it| it.to_str()?.parse().ok());
+            let port = arguments
+                .next()
+                .and_then(|argument| argument.to_str()?.parse().ok());
             let served = port.map(published_port::serve_dials);
             std::process::exit(i32::from(!matches!(served, Some(Ok(())))));
         }
         _ => return READY.store(true, Ordering::Relaxed),
     };
+
     tracing::error!(problem, "could not start the sandboxed process");
     let message = format!("sandbox: {problem}\n");
     rustix::io::write(rustix::stdio::stderr(), message.as_bytes()).ok();

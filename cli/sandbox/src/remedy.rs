@@ -1,8 +1,8 @@
-//! What to do about a sandbox that is not the best one, from what its probes said.
+//! Tells the person how to get the best sandbox, based on why its probes failed.
 
 use crate::Tier;
 
-/// What bubblewrap says when it may not make or use a user namespace.
+/// The phrases that bubblewrap prints when it is not allowed to create or use a user namespace.
 const NO_NAMESPACES: [&str; 4] = [
     "RTM_NEWADDR",
     "uid map",
@@ -16,7 +16,8 @@ const ALLOW_NAMESPACES: &str = "bubblewrap may not use user namespaces. On Ubunt
     sudo apparmor_parser -r /etc/apparmor.d/bwrap-userns-restrict. \
     In a container, its runtime has to allow user namespaces";
 
-/// The remedy for the best tier, which failed. Of `note` only bubblewrap's own words are read.
+/// Returns the advice for the best tier, which has `failed`. `note` says why, and is searched only for bubblewrap's own
+/// messages.
 pub(crate) fn remedy(failed: Tier, has_bubblewrap: bool, note: &str) -> &'static str {
     if failed == Tier::Container {
         "start the container; the prefix must run a program in the project's directory there, with standard input \
@@ -24,7 +25,7 @@ pub(crate) fn remedy(failed: Tier, has_bubblewrap: bool, note: &str) -> &'static
     } else if failed == Tier::Seatbelt {
         "the macOS sandbox failed its self-test, which happens when aiex itself runs in a sandbox; run Elixir in a container \
          (aiex create grant --help), or set allow_unsandboxed = true in config.toml"
-    } else if NO_NAMESPACES.iter().any(|said| note.contains(said)) {
+    } else if NO_NAMESPACES.iter().any(|phrase| note.contains(phrase)) {
         ALLOW_NAMESPACES
     } else if !has_bubblewrap {
         "install bubblewrap: sudo apt install bubblewrap"

@@ -27,42 +27,44 @@ use crate::{
 #[cfg(target_os = "linux")]
 use crate::{bubblewrap, landlock, write_watch};
 
-/// The proved boundary of one executor.
+/// The sandbox of one executor, with the tier that has passed its probes.
 #[derive(Debug, Clone)]
 pub struct Sandbox {
     pub(crate) tier: Tier,
     pub(crate) note: String,
     pub(crate) bubblewrap: Option<PathBuf>,
-    /// Bubblewrap knows `--size`, as it does from 0.7 on.
+    /// This is false if bubblewrap does not know `--size`, which it has from version 0.7 on.
     pub(crate) limits_scratch: bool,
     pub(crate) container: Option<Container>,
     pub(crate) place: PathBuf,
     pub(crate) home: PathBuf,
     pub(crate) scratch: PathBuf,
-    /// Holds what we give commands to load; never writable for them.
+    /// The directory of the files that we give commands to load. Commands do not get a writable mount of it.
     pub(crate) scripts: PathBuf,
     pub(crate) limits: CommandLimits,
     pub(crate) missed: MissedEntries,
     pub(crate) cancelled: Cancellation,
 }
 
-/// What lives as long as a command, and is dropped after it.
+/// The helpers that have to live as long as a command, and that are dropped after it.
 #[derive(Debug, Default)]
 pub(crate) struct Companions {
     pub(crate) services: Option<Services>,
     _offspring: Option<Offspring>,
 }
 
-/// Where a sandbox is wanted.
+/// Describes the project and the machine for which a sandbox is wanted.
 pub struct SandboxSite<'s> {
     pub project: &'s Path,
+    /// The directory in which the sandbox keeps its files and runs its probes.
     pub state: &'s Path,
+    /// The path of `bwrap`, if it is installed.
     pub bubblewrap: Option<&'s Path>,
-    /// The caller's environment.
+    /// The caller's environment, which a command prefix is started with.
     pub variables: &'s BTreeMap<String, String>,
 }
 
-/// What the settings say about the sandbox.
+/// The settings that choose and limit the sandbox.
 #[derive(Debug, Clone, Default)]
 pub struct SandboxPolicy {
     /// The one tier to use. Without it, the best tier that works here is used.
@@ -75,7 +77,9 @@ pub struct SandboxPolicy {
 }
 
 impl Sandbox {
-    /// Tries the tiers, best first, and keeps the first whose probes all hold.
+    /// Tries the tiers from the best to the worst, and keeps the first one that passes all its probes.
+    ///
+    /// This never fails. If no tier can be used, the result has [`Tier::None`] and refuses every job.
     pub fn prove(site: &SandboxSite<'_>, policy: &SandboxPolicy, cancelled: Cancellation) -> Self {
         let place = match policy.prefix.as_deref() {
             Some(_) => site.project.join(CONTAINER_FOLDER),
@@ -95,15 +99,18 @@ impl Sandbox {
             missed: MissedEntries::default(),
             cancelled,
         };
+
         let mut notes = Vec::new();
         for directory in [&sandbox.home, &sandbox.scratch, &sandbox.scripts] {
             if let Err(error) = std::fs::create_dir_all(directory) {
                 notes.push(format!("{}: {error}", directory.display()));
             }
         }
+
         if let Some(prefix) = policy.prefix.as_deref() {
             return sandbox.enter_container(site, prefix);
         }
+
         let tried = if policy.tier == Some(Tier::Pod) {
             &[Tier::Pod]
         } else {
@@ -114,11 +121,14 @@ impl Sandbox {
                 notes.push(format!("{}: not selected by the policy", tier.name()));
                 continue;
             }
+
             sandbox.tier = tier;
             let mut probed = probe::run(&sandbox, site.state);
+
+            // Bubblewrap 0.6 rejects `--size`, but it is still a good sandbox without that option.
             if probed
                 .as_ref()
-                .is_err_and(|said| said.contains("option --size"))
+                .is_err_and(|reason| reason.contains("option --size"))
             {
                 sandbox.limits_scratch = false;
                 probed = probe::run(&sandbox, site.state);
@@ -128,6 +138,7 @@ impl Sandbox {
                         .then(|| "before 0.7 it cannot limit the size of /tmp".to_owned()),
                 );
             }
+
             match probed {
                 Ok(()) => {
                     sandbox.note = notes.join("; ");
@@ -136,10 +147,12 @@ impl Sandbox {
                 Err(reason) => notes.push(format!("{}: {reason}", tier.name())),
             }
         }
-        let refused = policy
+
+        // A policy that names a real tier never falls back to running without a sandbox.
+        let requires_sandbox = policy
             .tier
             .is_some_and(|wanted| wanted != Tier::Unsandboxed);
-        sandbox.tier = if policy.allow_unsandboxed && !refused {
+        sandbox.tier = if policy.allow_unsandboxed && !requires_sandbox {
             Tier::Unsandboxed
         } else {
             notes.push("allow_unsandboxed is off".to_owned());
@@ -149,6 +162,7 @@ impl Sandbox {
         sandbox
     }
 
+    /// Uses the command prefix as the tier, if it leads into this project.
     fn enter_container(mut self, site: &SandboxSite<'_>, prefix: &[String]) -> Self {
         let mut container = Container {
             prefix: prefix.to_vec(),
@@ -157,6 +171,8 @@ impl Sandbox {
             project_inside: site.project.to_owned(),
         };
         (self.tier, self.container) = (Tier::Container, Some(container.clone()));
+
+        // Our folder lies in the project, so Git has to ignore it.
         let ignored = std::fs::write(self.place.join(".gitignore"), "*\n");
         let ignored = ignored.map_err(|error| format!("{}: {error}", self.place.display()));
         match ignored.and_then(|()| probe::find_project(&self)) {
@@ -173,17 +189,19 @@ impl Sandbox {
         self.tier
     }
 
-    /// Why better tiers were not taken; empty for the best.
+    /// Returns why better tiers were not chosen, and what the chosen tier cannot do here. The text is empty if all is
+    /// well.
     pub fn note(&self) -> &str {
         &self.note
     }
 
-    /// Holds builds, copies of the project and what else commands are lent of ours.
+    /// Returns the directory that holds our builds, our copies of the project, and other files that we mount for
+    /// commands.
     pub fn place(&self) -> &Path {
         &self.place
     }
 
-    /// A path as commands see it.
+    /// Returns a path as commands see it. Only a container sees it at another place.
     pub fn inside(&self, path: &Path) -> PathBuf {
         let translated = self.container.as_ref().zip(path.to_str());
         translated.map_or(path.to_owned(), |(container, path)| {
@@ -191,15 +209,17 @@ impl Sandbox {
         })
     }
 
-    /// Keeps a file for commands to load, under a name that its content decides.
+    /// Stores a file for commands to load, and returns its path. The name includes a hash of the content, so a file
+    /// that already exists need not be written again.
     pub fn script(&self, name: &str, content: &[u8]) -> Result<PathBuf> {
         let path = self
             .scripts
             .join(format!("{:.16}-{name}", blake3::hash(content).to_hex()));
+
         if !path.exists() {
             let written = tempfile::NamedTempFile::new_in(&self.scripts).and_then(|new| {
                 std::fs::write(new.path(), content)?;
-                // the user of a container may be another one
+                // Everybody may read the file, because a container may run as another user.
                 new.as_file()
                     .set_permissions(PermissionsExt::from_mode(0o644))?;
                 Ok(new.persist(&path)?)
@@ -209,12 +229,12 @@ impl Sandbox {
         Ok(path)
     }
 
-    /// The writable home directory of commands.
+    /// Returns the writable home directory of commands.
     pub fn home(&self) -> &Path {
         &self.home
     }
 
-    /// A writable directory for temporary files, private to the sandbox where the tier can do that.
+    /// Returns the directory in which commands write temporary files. Under bubblewrap, each command has its own.
     pub fn temporary(&self) -> &Path {
         if self.tier == Tier::Bubblewrap {
             Path::new("/tmp")
@@ -223,17 +243,17 @@ impl Sandbox {
         }
     }
 
-    /// Says whether a directory can be shown at another path.
+    /// Returns true if the tier can show a directory at another path.
     pub fn can_move_mounts(&self) -> bool {
         self.tier == Tier::Bubblewrap
     }
 
-    /// Says whether a later mount can take a part out of an earlier one.
+    /// Returns true if a later mount can cover a part of an earlier one, while the rest stays as it was.
     pub fn can_cover_mounts(&self) -> bool {
         matches!(self.tier, Tier::Bubblewrap | Tier::Seatbelt)
     }
 
-    /// What to do about [`Self::note`].
+    /// Returns advice on how to fix the problem that [`Self::note`] describes.
     pub fn remedy(&self) -> &'static str {
         let best = match self.container {
             Some(_) => Tier::Container,
@@ -243,7 +263,7 @@ impl Sandbox {
         remedy::remedy(best, self.bubblewrap.is_some(), &self.note)
     }
 
-    /// Says why no job can run.
+    /// Fails with the reason if there is no tier in which jobs can run.
     pub fn check(&self) -> Result<()> {
         if self.tier == Tier::None {
             let reason = self.note.clone();
@@ -255,10 +275,11 @@ impl Sandbox {
         Ok(())
     }
 
-    /// Runs a job to its end or one of its limits.
+    /// Runs a job until it ends or exceeds a limit. `progress` gets the last lines of the output as they arrive.
     ///
     /// # Errors
-    /// [`SandboxError::NoSandbox`] below policy; an I/O error when the program cannot be started; [`aiex_project::ProjectError::Cancelled.into()`].
+    /// Returns [`SandboxError::NoSandbox`] if no tier can run the job, and an I/O error if the program cannot be
+    /// started. A cancellation is an error too, unless it interrupts a job that has [`Job::is_command`] set.
     pub fn run(&self, job: &Job, progress: &dyn Fn(&str)) -> Result<Finished> {
         let (command, companions) = self.prepare(job)?;
 
@@ -270,6 +291,7 @@ impl Sandbox {
             &self.cancelled,
             progress,
         )?;
+
         finished
             .accesses
             .extend(companions.services.iter().flat_map(Services::take_records));
@@ -277,7 +299,7 @@ impl Sandbox {
         Ok(finished)
     }
 
-    /// For what has to be put in order after a command, also when that was cancelled.
+    /// Runs a job even if the call has been cancelled. This is for cleaning up after a command.
     pub fn run_regardless(&self, job: &Job) -> Result<Finished> {
         Self {
             cancelled: Cancellation::new()?,
@@ -286,18 +308,19 @@ impl Sandbox {
         .run(job, &|_| {})
     }
 
-    /// Names the limit behind a failure, where there is one.
+    /// Adds a remark to a failed command that appears to have hit one of the kernel's limits.
     pub fn explain_limits(&self, finished: &mut Finished) {
         let has_scratch = self.tier == Tier::Bubblewrap && self.limits_scratch;
         self.limits.explain(finished, has_scratch);
     }
 
-    /// Says that the files of a job were too many to count, if that happened since the last time.
+    /// Returns a remark if, since the last call, a job had too many files for the disk growth limit to count.
     pub fn take_remark(&self) -> Option<String> {
         self.missed.take_remark()
     }
 
-    /// Starts a job and leaves it running, without services.
+    /// Starts a job with pipes for its three streams, and leaves it running. The job gets no services. No watchdog
+    /// checks it, so only the kernel's limits apply.
     pub fn start(&self, job: &Job) -> Result<ServerProcess> {
         let (command, companions) = self.prepare(&Job {
             services: Vec::new(),
@@ -307,17 +330,20 @@ impl Sandbox {
             .map(|child| ServerProcess(child, companions))
     }
 
-    /// Starts a job that answers requests, and ends after `idle` without one.
+    /// Starts a job that answers requests, and that is killed after `idle` without a request. `mark` begins the lines
+    /// with which the job frames each answer.
     pub fn keep(&self, job: &Job, mark: &str, idle: Duration) -> Result<ResidentProcess> {
         self.cancelled.check()?;
         ResidentProcess::start(self, job, mark, idle)
     }
 
+    /// Returns a watchdog that measures disk growth in the job's writable mounts and in the scratch directory.
     pub(crate) fn watchdog(&self, job: &Job) -> Watchdog {
         let is_written =
             |mount: &&Mount| matches!(mount.access, Access::Write | Access::WriteUnprotected);
         let written = job.mounts.iter().filter(is_written);
         let written = written.map(|mount| mount.from.as_path());
+
         let mut watchdog = Watchdog::new(
             self.limits,
             written.chain([self.scratch.as_path()]).collect(),
@@ -326,37 +352,47 @@ impl Sandbox {
         watchdog
     }
 
+    /// Builds the command for a job, and starts the helpers that have to live as long as it does.
     pub(crate) fn prepare(&self, job: &Job) -> Result<(PreparedCommand, Companions)> {
         let forwards = self.tier.forwards_services() && !job.services.is_empty();
         let ports = Vec::from_iter(std::collections::BTreeSet::from_iter(
             job.services.iter().copied(),
         ));
         let services = forwards.then(|| Services::start(&ports, job.service_gate.clone()));
-        let (services, way_out) = services.transpose()?.unzip();
+        let (services, services_socket) = services.transpose()?.unzip();
+
         let broker = job
             .broker
             .as_ref()
-            .map(|it| it.try_clone())
+            .map(|socket| socket.try_clone())
             .transpose()
             .map_err(|error| SandboxError::io("starting the proxy", error))?;
         let openings = Openings {
             proxy: broker.as_ref().map(AsRawFd::as_raw_fd),
             published: job.published,
-            services: way_out.as_ref().map(|it| (it.as_raw_fd(), ports)),
+            services: services_socket
+                .as_ref()
+                .map(|socket| (socket.as_raw_fd(), ports)),
         };
+
         let mut command = self.command(job, openings)?;
+
+        // Under Seatbelt, the proxy's listener is opened outside, so the command does not need the broker's socket.
         command.inherited.extend(
-            way_out
+            services_socket
                 .into_iter()
                 .chain(broker.filter(|_| self.tier != Tier::Seatbelt)),
         );
-        // bubblewrap has processes of its own, which end with its first; a container's are not ours
+
+        // Under bubblewrap, all processes end with the first one. The processes in a container are not ours to kill.
         let has_own_processes = matches!(self.tier, Tier::Bubblewrap | Tier::Container);
         let offspring = (!has_own_processes).then(|| Offspring::of(&mut command.command));
+
         #[cfg(target_os = "linux")]
         if let Some(socket) = job.write_watch.clone().filter(|_| self.can_watch_writes()) {
             write_watch::announce_writes(&mut command.command, socket);
         }
+
         Ok((
             command,
             Companions {
@@ -366,28 +402,36 @@ impl Sandbox {
         ))
     }
 
-    /// A watched program gains no privileges, which a setuid bubblewrap needs; a container's processes are not ours.
+    /// Returns true if a job's writes can be watched. A watched program cannot gain privileges, which a setuid
+    /// bubblewrap has to do. The processes in a container are not our children, so they cannot be watched either.
     #[cfg(target_os = "linux")]
     fn can_watch_writes(&self) -> bool {
-        let program = self.bubblewrap.as_ref().and_then(|it| it.metadata().ok());
-        let is_setuid = program.is_some_and(|it| it.permissions().mode() & libc::S_ISUID != 0);
+        let program = self
+            .bubblewrap
+            .as_ref()
+            .and_then(|path| path.metadata().ok());
+        let is_setuid =
+            program.is_some_and(|metadata| metadata.permissions().mode() & libc::S_ISUID != 0);
         self.tier == Tier::Landlock || self.tier == Tier::Bubblewrap && !is_setuid
     }
 
+    /// Builds the command that runs a job in the current tier.
     #[cfg_attr(not(target_os = "linux"), allow(unused_variables))]
     pub(crate) fn command(&self, job: &Job, openings: Openings) -> Result<PreparedCommand> {
         Ok(match (self.tier, &self.container) {
             #[cfg(target_os = "linux")]
             (Tier::Bubblewrap, _) => {
                 let program = self.bubblewrap.as_deref().unwrap_or(Path::new("bwrap"));
-                let opens = openings.proxy.is_some()
+
+                // The forwarder is needed only if a port has to be opened inside.
+                let opens_ports = openings.proxy.is_some()
                     || openings.services.is_some()
                     || openings.published.is_some();
-                let begun = opens
+                let forwarded = opens_ports
                     .then(|| forwarder::before(job, &openings))
                     .transpose()?;
                 let size = self.limits_scratch.then_some(self.limits.scratch_bytes);
-                bubblewrap::command(program, begun.as_ref().unwrap_or(job), &self.home, size)?
+                bubblewrap::command(program, forwarded.as_ref().unwrap_or(job), &self.home, size)?
             }
             #[cfg(target_os = "linux")]
             (Tier::Landlock, _) => {

@@ -1,7 +1,10 @@
-//! The Seatbelt tier of macOS: `sandbox-exec` with a profile that is a pure function of the job.
+//! Runs a job under Seatbelt on macOS, through `sandbox-exec` and a profile that is built from the job.
 //!
-//! A later rule wins over an earlier one, as a later mount does. Paths are parameters, never a part of the profile's text.
-//! There is no private loopback: a command may listen on this machine's, and connect only to granted ports and its proxy.
+//! A later rule wins over an earlier one, as a later mount does. Paths are passed as parameters, so that a file's name
+//! can never become a part of the profile's text.
+//!
+//! There is no private loopback. A command may listen on this machine's loopback, but it may connect only to the
+//! granted ports and to its proxy.
 
 use std::{
     ffi::OsString,
@@ -19,11 +22,11 @@ use crate::{
 };
 
 const PROGRAM: &str = "/usr/bin/sandbox-exec";
-/// What every command may do.
+/// The rules that apply to every command.
 const BASE: &str = include_str!("seatbelt/system.sb");
 const LISTEN: &str = "(allow network-bind network-inbound (local ip \"localhost:*\"))\n";
 
-/// The rules, and the paths that they name as `P0`, `P1` and so on.
+/// The text of a profile, and the paths that it refers to as `P0`, `P1` and so on.
 #[derive(Debug)]
 struct SeatbeltProfile {
     text: String,
@@ -38,7 +41,8 @@ pub(crate) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
             reason: "the macOS sandbox cannot mount a directory at another path".into(),
         });
     }
-    // rules match real paths: /private/var, not /var
+
+    // Seatbelt matches real paths, so a rule has to name /private/var instead of /var.
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
     let proxy = job.broker.as_ref().map(|broker| {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
@@ -48,6 +52,7 @@ pub(crate) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
     let proxy = proxy
         .transpose()
         .map_err(|error: std::io::Error| SandboxError::io("starting the proxy", error))?;
+
     let profile = SeatbeltProfile::of(job, [home, scratch], proxy, real);
     let mut command = Command::new(PROGRAM);
     for (number, path) in profile.paths.iter().enumerate() {
@@ -61,12 +66,14 @@ pub(crate) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
         .args(&job.arguments)
         .env_clear()
         .envs(job.env.iter().cloned())
-        // Apple's `git` and `cc` keep there which programs they start; the person's own copy stays as it is
+        // Apple's `git` and `cc` cache in this file which programs they start. The job gets its own copy, so that it
+        // cannot change the person's.
         .env("xcrun_db", scratch.join("xcrun_db"))
         .current_dir(&job.directory);
     if let Some(port) = proxy {
         name_proxy(&mut command, port);
     }
+
     Ok(PreparedCommand {
         command,
         inherited: Vec::new(),
@@ -74,6 +81,7 @@ pub(crate) fn command(job: &Job, home: &Path, scratch: &Path) -> Result<Prepared
 }
 
 impl SeatbeltProfile {
+    /// Builds the profile of a job. `own` holds the sandbox's home and scratch directories, and `real` resolves links.
     fn of(job: &Job, own: [&Path; 2], proxy: Option<u16>, real: impl Fn(&Path) -> PathBuf) -> Self {
         let mut profile = Self {
             text: BASE.to_owned(),
@@ -82,17 +90,24 @@ impl SeatbeltProfile {
         if job.sees_machine {
             profile.text.push_str("(allow file-read*)\n");
         }
+
         let own = own
             .map(|path| (path, Access::Write))
             .into_iter()
             .filter(|_| !job.sees_machine);
-        let mounts = job.mounts.iter().map(|it| (it.to.as_path(), it.access));
+        let mounts = job
+            .mounts
+            .iter()
+            .map(|mount| (mount.to.as_path(), mount.access));
         for (path, access) in own.chain(mounts) {
             profile.lend(&real(path), access);
         }
+
+        // A job that can read the whole machine gets no network at all.
         if job.sees_machine {
             return profile;
         }
+
         profile.text.push_str(LISTEN);
         for port in job.services.iter().chain(&proxy) {
             let port = if *port == Grant::ALL_PORTS {
@@ -106,15 +121,19 @@ impl SeatbeltProfile {
         profile
     }
 
+    /// Adds the rules that give a command this access to a path.
     fn lend(&mut self, path: &Path, access: Access) {
-        // a rule names a path, so what it withholds must not move away with a directory above it
+        // A rule names a path. So we forbid renaming the directories above a restricted path, which would move it out
+        // of the rule's reach.
         let is_withheld = !matches!(access, Access::Write | Access::WriteUnprotected);
         let is_lent = |above: &&Path| self.paths.iter().any(|lent| above.starts_with(lent));
         let pinned = path.ancestors().skip(1).filter(|_| is_withheld);
         for above in Vec::from_iter(pinned.take_while(is_lent)) {
             self.rule("deny file-write-unlink", "literal", above);
         }
-        // a rule for one operation wins over any for `file-read*`, so what undoes one names it too
+
+        // A rule for one operation wins over any rule for `file-read*`. To undo an earlier denial of `file-read-data`,
+        // we therefore have to name that operation too.
         match access {
             Access::Write | Access::WriteUnprotected => {
                 self.rule(
@@ -133,10 +152,12 @@ impl SeatbeltProfile {
         }
     }
 
+    /// Adds one rule for a path. The path becomes a new parameter unless an earlier rule already uses it.
     fn rule(&mut self, verdict: &str, filter: &str, path: &Path) {
-        let known = self.paths.iter().position(|it| it == path);
+        let known = self.paths.iter().position(|known_path| known_path == path);
         let number = known.unwrap_or(self.paths.len());
         self.paths.extend(known.is_none().then(|| path.to_owned()));
+
         let rule = format!("({verdict} ({filter} (param \"P{number}\")))\n");
         self.text.push_str(&rule);
     }

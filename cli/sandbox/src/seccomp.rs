@@ -1,6 +1,8 @@
-//! System calls that no build or test needs and that widen the kernel's surface: refused.
+//! Refuses the system calls that no build or test needs, and that expose more of the kernel to an attack.
 //!
-//! A deny list, because the BEAM uses much and changes; EPERM rather than death, so programs can go on.
+//! We list the refused calls instead of the allowed ones, because the BEAM uses many calls and changes between
+//! versions. A refused call fails with `EPERM` instead of killing the process, so that a program can carry on without
+//! it.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +12,7 @@ use seccompiler::{
     SeccompRule, sock_filter,
 };
 
-/// Refused whatever their arguments.
+/// The calls that are refused whatever their arguments are.
 const REFUSED: &[c_long] = &[
     libc::SYS_ptrace,
     libc::SYS_process_vm_readv,
@@ -66,21 +68,21 @@ const REFUSED: &[c_long] = &[
     libc::SYS_modify_ldt,
 ];
 
-/// Terminal calls that type into somebody's shell.
+/// The `ioctl` requests `TIOCSTI` and `TIOCLINUX`, which can type into the person's shell.
 const TERMINAL_INPUT: [u64; 2] = [libc::TIOCSTI, 0x541c];
 
-/// Which sockets a command may open.
+/// Says which kinds of socket a command may open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sockets {
-    /// Local ones and internet ones; for a private network.
+    /// Unix sockets and internet sockets are allowed. This is for a command that has a network of its own.
     Internet,
-    /// Local ones only; where the network is the host's.
+    /// Only unix sockets are allowed. This is for a command that shares the host's network.
     Local,
-    /// None but connected pairs; where the host's socket files are in sight.
+    /// Only connected pairs from `socketpair` are allowed. This is for a command that can see the host's socket files.
     None,
 }
 
-/// The filters to load, in order; all apply.
+/// Returns the filters in the order in which they are loaded. A call has to pass all of them.
 pub(crate) fn filters(sockets: Sockets) -> Result<Vec<BpfProgram>, seccompiler::Error> {
     let refused = SeccompFilter::new(
         rules(sockets)?,
@@ -91,7 +93,7 @@ pub(crate) fn filters(sockets: Sockets) -> Result<Vec<BpfProgram>, seccompiler::
     Ok(vec![refused.try_into()?, absent_calls()])
 }
 
-/// The same as bytes, as bubblewrap reads them.
+/// Encodes a filter in the format that bubblewrap reads.
 pub(crate) fn bytes(program: &BpfProgram) -> Vec<u8> {
     program
         .iter()
@@ -106,10 +108,13 @@ pub(crate) fn bytes(program: &BpfProgram) -> Vec<u8> {
         .collect()
 }
 
+/// Returns the refused calls, each with the conditions under which it is refused. No condition means always.
 fn rules(sockets: Sockets) -> Result<BTreeMap<i64, Vec<SeccompRule>>, seccompiler::Error> {
     let mut rules: BTreeMap<i64, Vec<SeccompRule>> =
         REFUSED.iter().map(|call| (*call, Vec::new())).collect();
     let dword = SeccompCmpArgLen::Dword;
+
+    // A new user namespace would give the command capabilities again.
     let new_user = u64::from(libc::CLONE_NEWUSER.unsigned_abs());
     let condition = SeccompCondition::new(
         0,
@@ -118,7 +123,8 @@ fn rules(sockets: Sockets) -> Result<BTreeMap<i64, Vec<SeccompRule>>, seccompile
         new_user,
     )?;
     rules.insert(libc::SYS_clone, vec![SeccompRule::new(vec![condition])?]);
-    let typed = TERMINAL_INPUT
+
+    let terminal_input = TERMINAL_INPUT
         .iter()
         .map(|request| {
             SeccompRule::new(vec![SeccompCondition::new(
@@ -129,13 +135,15 @@ fn rules(sockets: Sockets) -> Result<BTreeMap<i64, Vec<SeccompRule>>, seccompile
             )?])
         })
         .collect::<Result<_, _>>()?;
-    rules.insert(libc::SYS_ioctl, typed);
+    rules.insert(libc::SYS_ioctl, terminal_input);
+
+    // A socket is refused if its family differs from every allowed family. No socket has the family `AF_UNSPEC`.
     let families: &[i32] = match sockets {
         Sockets::Internet => &[libc::AF_UNIX, libc::AF_INET, libc::AF_INET6],
         Sockets::Local => &[libc::AF_UNIX],
         Sockets::None => &[libc::AF_UNSPEC],
     };
-    let others = families
+    let other_families = families
         .iter()
         .map(|family| {
             SeccompCondition::new(
@@ -146,20 +154,24 @@ fn rules(sockets: Sockets) -> Result<BTreeMap<i64, Vec<SeccompRule>>, seccompile
             )
         })
         .collect::<Result<_, _>>()?;
-    rules.insert(libc::SYS_socket, vec![SeccompRule::new(others)?]);
+    rules.insert(libc::SYS_socket, vec![SeccompRule::new(other_families)?]);
     Ok(rules)
 }
 
-/// Makes `clone3` look absent, since its flags lie in memory where no filter sees them, and with it every
-/// call above the table, such as the x32 twins of refused calls. The C library falls back to `clone`.
+/// Returns a filter that makes `clone3` and all x32 calls fail with `ENOSYS`, as if the kernel did not have them.
+///
+/// The flags of `clone3` lie in memory, where no filter can see them, and the C library falls back to `clone`. The x32
+/// calls have other numbers, so they would bypass the list of refused calls.
 fn absent_calls() -> BpfProgram {
     const LOAD_WORD: u16 = 0x20;
     const JUMP_IF_EQUAL: u16 = 0x15;
     const JUMP_IF_AT_LEAST: u16 = 0x35;
     const RETURN: u16 = 0x06;
     const X32_BIT: u32 = 0x4000_0000;
+
     let step = |code, jt, jf, k| sock_filter { code, jt, jf, k };
     let clone3 = u32::try_from(libc::SYS_clone3).unwrap_or(u32::MAX);
+
     vec![
         step(LOAD_WORD, 0, 0, 0),
         step(JUMP_IF_EQUAL, 2, 0, clone3),

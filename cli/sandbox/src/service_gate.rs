@@ -52,7 +52,7 @@ impl ServiceGate {
         locked(&self.refused_ports).clone()
     }
 
-    /// Says whether a connection that the sandbox has accepted on this port may be forwarded.
+    /// Returns true if a connection that the sandbox has accepted on this port may be forwarded.
     pub(crate) fn admits(&self, client: &TcpStream, port: u16) -> bool {
         if self.test_ports.contains(&port) && self.is_from_test_task(client, port) {
             return true;
@@ -87,7 +87,7 @@ impl ServiceGate {
     }
 }
 
-/// Says whether a process holds the TCP socket between these two ports of its own network.
+/// Returns true if a process holds the TCP socket between these two ports of its own network.
 fn holds_connection(pid: i32, from_port: u16, to_port: u16) -> bool {
     let inode = ["tcp", "tcp6"].into_iter().find_map(|table| {
         let table = fs::read_to_string(format!("/proc/{pid}/net/{table}")).ok()?;

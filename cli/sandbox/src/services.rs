@@ -1,6 +1,7 @@
-//! Forwards granted ports of this machine's loopback into one sandbox. Its threads end when it is dropped.
+//! Forwards the granted ports of this machine's loopback into one sandbox.
 //!
-//! The listening sockets are opened inside and sent out, so nothing of ours stays there and nobody else can use them.
+//! The listening sockets are opened inside the sandbox and sent out to us. So no process of ours has to stay inside,
+//! and no program outside can connect to them.
 
 use std::{
     collections::BTreeMap,
@@ -21,30 +22,33 @@ use rustix::event::{PollFd, PollFlags, poll};
 
 use crate::{SandboxError, ServiceGate, error::Result, forwarder::receive_socket};
 
-/// Connections at one time; each has two threads. A test pool has two for each processor.
+/// The largest number of connections that are open at once. Each connection needs two threads, and a test's database
+/// pool opens two connections for each processor.
 pub(crate) const OPEN_MAX: usize = 512;
 const DIAL_LIMIT: Duration = Duration::from_secs(2);
 
-/// The outer end of the forwarded services.
+/// The end of the forwarded services that lies outside the sandbox. Its threads end when it is dropped.
 #[derive(Debug)]
 pub(crate) struct Services {
     stop: Cancellation,
     accepting: Option<JoinHandle<()>>,
+    /// The number of bytes that were forwarded for each port that has been connected to.
     traffic: Arc<Mutex<BTreeMap<u16, u64>>>,
 }
 
-/// One forwarded connection.
+/// A connection whose bytes are copied between two sockets, in both directions.
 pub(crate) struct ForwardedConnection {
     ends: Arc<[TcpStream; 2]>,
     thread: JoinHandle<()>,
 }
 
 impl Services {
-    /// Also gives the socket over which the inside sends its listeners.
+    /// Starts forwarding the ports. It also returns the socket over which the sandbox has to send its listeners.
     pub(crate) fn start(ports: &[u16], gate: Option<Arc<ServiceGate>>) -> Result<(Self, OwnedFd)> {
         let failed = |error| SandboxError::io("forwarding granted ports into the sandbox", error);
         let (ours, theirs) = UnixStream::pair().map_err(failed)?;
         let (stop, traffic) = (Cancellation::new()?, Arc::<Mutex<_>>::default());
+
         let work = {
             let (ports, stop, traffic) = (ports.to_vec(), stop.clone(), Arc::clone(&traffic));
             move || {
@@ -57,6 +61,7 @@ impl Services {
                 relays.into_iter().for_each(ForwardedConnection::end);
             }
         };
+
         let accepting = thread::Builder::new().name("services-accept".into());
         let services = Self {
             accepting: Some(accepting.spawn(work).map_err(failed)?),
@@ -66,7 +71,8 @@ impl Services {
         Ok((services, theirs.into()))
     }
 
-    /// A record for each service that was connected to since the last time, with the bytes of ended connections.
+    /// Returns a record for each service that was connected to since the last call. A connection's bytes are counted
+    /// only when it ends.
     pub(crate) fn take_records(&self) -> Vec<FileAccess> {
         let record = |(port, size_bytes)| FileAccess {
             operation: "connect".into(),
@@ -75,6 +81,7 @@ impl Services {
             reason: "a granted service".into(),
             size_bytes,
         };
+
         let used = std::mem::take(&mut *locked(&self.traffic));
         used.into_iter().map(record).collect()
     }
@@ -87,11 +94,12 @@ impl Drop for Services {
     }
 }
 
-/// Says whether a server accepts connections at a port of this machine's loopback.
+/// Returns true if a server accepts connections at this port of the machine's loopback.
 pub fn is_listening(port: u16) -> bool {
     dial(port).is_ok()
 }
 
+/// Receives the listeners from the sandbox, and then forwards their connections until `stop` is cancelled.
 fn accept(
     inside: &UnixStream,
     ports: &[u16],
@@ -100,7 +108,7 @@ fn accept(
     traffic: &Arc<Mutex<BTreeMap<u16, u64>>>,
     relays: &mut Vec<ForwardedConnection>,
 ) -> io::Result<()> {
-    // all come before project code runs, which does not get the socket
+    // All listeners arrive before project code starts, and project code does not get this socket.
     let mut listeners: Vec<(u16, OwnedFd)> = Vec::new();
     while ready(&[inside], stop)?.is_some() {
         match receive_socket(inside)? {
@@ -108,6 +116,7 @@ fn accept(
             _ => break,
         }
     }
+
     let sockets: Vec<&OwnedFd> = listeners.iter().map(|(_, socket)| socket).collect();
     while let Some(index) = ready(&sockets, stop)? {
         let (port, listener) = &listeners[index];
@@ -115,7 +124,8 @@ fn accept(
             continue;
         };
         relays.retain(ForwardedConnection::is_open);
-        // a unix socket is read and written in the same way
+
+        // Under Landlock the client is a unix socket, but it can be read and written like a TCP stream.
         let client = TcpStream::from(client);
         if relays.len() < OPEN_MAX && gate.is_none_or(|gate| gate.admits(&client, *port)) {
             relays.extend(ForwardedConnection::start(client, *port, Arc::clone(traffic)).ok());
@@ -124,7 +134,8 @@ fn accept(
     Ok(())
 }
 
-/// The listener may be a unix socket, whose addresses the standard library's `TcpListener` refuses.
+/// Accepts the next connection. The listener may be a unix socket, whose addresses the standard library's `TcpListener`
+/// would reject.
 pub fn accept_next(listener: &impl AsFd) -> rustix::io::Result<OwnedFd> {
     #[cfg(target_os = "linux")]
     return rustix::net::accept_with(listener, rustix::net::SocketFlags::CLOEXEC);
@@ -132,16 +143,25 @@ pub fn accept_next(listener: &impl AsFd) -> rustix::io::Result<OwnedFd> {
     rustix::net::accept(listener)
 }
 
-/// Waits for a readable socket; `None` when it is told to stop.
+/// Waits until one of the sockets is readable, and returns its index. Returns `None` once `stop` is cancelled.
 pub(crate) fn ready(sockets: &[impl AsFd], stop: &Cancellation) -> io::Result<Option<usize>> {
     let mut watched = vec![PollFd::new(stop, PollFlags::IN)];
-    watched.extend(sockets.iter().map(|it| PollFd::new(it, PollFlags::IN)));
+    watched.extend(
+        sockets
+            .iter()
+            .map(|socket| PollFd::new(socket, PollFlags::IN)),
+    );
     rustix::io::retry_on_intr(|| poll(&mut watched, None))?;
-    let first = watched.iter().position(|it| !it.revents().is_empty());
+
+    // The cancellation is at index 0, so it wins over the sockets and the subtraction turns it into `None`.
+    let first = watched
+        .iter()
+        .position(|source| !source.revents().is_empty());
     Ok(first.and_then(|index| index.checked_sub(1)))
 }
 
 impl ForwardedConnection {
+    /// Connects a client to the service at `port`, and counts the connection in `traffic`.
     fn start(
         client: TcpStream,
         port: u16,
@@ -154,7 +174,8 @@ impl ForwardedConnection {
         })
     }
 
-    /// `ended` gets the bytes of both directions.
+    /// Starts copying between two sockets. When the connection is over, `ended` gets the number of bytes of both
+    /// directions.
     pub(crate) fn between(
         ends: [TcpStream; 2],
         ended: impl FnOnce(u64) + Send + 'static,
@@ -167,11 +188,14 @@ impl ForwardedConnection {
                 let bytes = thread::scope(|scope| {
                     let sending = thread::Builder::new().name("services-send".into());
                     let sending = sending.spawn_scoped(scope, || copy(client, server));
-                    sending.map_or(0, |it| copy(server, client) + it.join().unwrap_or(0))
+                    sending.map_or(0, |sender| {
+                        copy(server, client) + sender.join().unwrap_or(0)
+                    })
                 });
                 ended(bytes);
             }
         };
+
         let thread = thread::Builder::new().name("services-receive".into());
         Ok(Self {
             thread: thread.spawn(work)?,
@@ -183,6 +207,7 @@ impl ForwardedConnection {
         !self.thread.is_finished()
     }
 
+    /// Closes both sockets, and waits for the threads that copy between them.
     pub(crate) fn end(self) {
         for end in self.ends.iter() {
             end.shutdown(Shutdown::Both).ok();
@@ -191,7 +216,8 @@ impl ForwardedConnection {
     }
 }
 
-/// Passes on the end of the stream too; a failure is how connections end.
+/// Copies one direction of a connection, passes its end on, and returns the number of bytes. An error is a normal way
+/// for a connection to end. It closes both directions, and its bytes count as 0.
 fn copy(mut from: &TcpStream, mut to: &TcpStream) -> u64 {
     to.set_nodelay(true).ok();
     let copied = io::copy(&mut from, &mut to);
@@ -200,6 +226,7 @@ fn copy(mut from: &TcpStream, mut to: &TcpStream) -> u64 {
     copied.unwrap_or(0)
 }
 
+/// Connects to a port of the loopback, first over IPv4 and then over IPv6.
 pub(crate) fn dial(port: u16) -> io::Result<TcpStream> {
     let to = |host: IpAddr| TcpStream::connect_timeout(&SocketAddr::new(host, port), DIAL_LIMIT);
     to(Ipv4Addr::LOCALHOST.into()).or_else(|_| to(Ipv6Addr::LOCALHOST.into()))

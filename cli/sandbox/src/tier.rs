@@ -1,46 +1,48 @@
-//! The kinds of sandbox, and what each can do.
+//! Names the kinds of sandbox, and says what each of them can do.
 
 use serde::{Deserialize, Serialize};
 
-/// How well commands are fenced in.
+/// The kind of sandbox in which commands run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Tier {
-    /// Namespaces by bubblewrap, and seccomp.
+    /// Commands run in bubblewrap's namespaces, under a seccomp filter.
     Bubblewrap,
-    /// Landlock and seccomp; a loopback only for programs that use the C library.
+    /// Commands run under Landlock and a seccomp filter. Only programs that use the C library get a loopback.
     Landlock,
-    /// Landlock inside a worker's pod, whose loopback and tree are its own. Never chosen unless the policy names it.
+    /// Commands run under Landlock in a worker's pod, which has its own loopback and its own tree. This tier is chosen
+    /// only if the policy names it.
     Pod,
-    /// `sandbox-exec` of macOS; no loopback of its own.
+    /// Commands run under `sandbox-exec` on macOS, and share the machine's loopback.
     Seatbelt,
-    /// Whatever the person's command prefix leads to.
+    /// Commands run wherever the person's command prefix leads.
     Container,
-    /// None, and the policy allows that.
+    /// Commands run without a sandbox, because the policy allows that.
     Unsandboxed,
-    /// None: commands are refused.
+    /// There is no sandbox, so commands are refused.
     None,
 }
 
 impl Tier {
-    /// Those that this system may have, best first.
+    /// The tiers that are tried on this system, from the best to the worst.
     pub(crate) const TRIED: &[Self] = if cfg!(target_os = "macos") {
         &[Self::Seatbelt]
     } else {
         &[Self::Bubblewrap, Self::Landlock]
     };
 
-    /// Whether a job can be kept from single files and directories of the project, and from writing it.
+    /// Returns true if a job can be kept from reading single files and directories of the project, and from writing the
+    /// project.
     pub const fn can_hide_files(self) -> bool {
         matches!(self, Self::Bubblewrap | Self::Landlock | Self::Seatbelt)
     }
 
-    /// Says whether each connection to a granted service passes through Aiex, which can then refuse it.
+    /// Returns true if each connection to a granted service passes through Aiex, which can then refuse it.
     pub const fn forwards_services(self) -> bool {
         matches!(self, Self::Bubblewrap | Self::Landlock)
     }
 
-    /// Whether a job can reach listed hosts, and no others.
+    /// Returns true if a job can be given a proxy that reaches the listed hosts and no others.
     pub const fn has_proxy(self) -> bool {
         matches!(
             self,
@@ -48,17 +50,20 @@ impl Tier {
         )
     }
 
-    /// Whether a job can create and delete entries at the project's top, beside those that it may not write.
+    /// Returns true if a job can create and delete entries in the project's top directory, where protected entries also
+    /// lie.
     pub const fn can_write_top(self) -> bool {
         !matches!(self, Self::Landlock)
     }
 
-    /// Whether a job's ports are those of the machine, so that it needs a grant to reach its own server.
+    /// Returns true if a job's ports are the machine's ports, so that the job needs a grant even to reach its own
+    /// server.
     pub const fn shares_loopback(self) -> bool {
         matches!(self, Self::Seatbelt)
     }
 
-    /// What it lacks beside bubblewrap.
+    /// Describes what this tier lacks in comparison with bubblewrap. The text is empty if there is nothing to tell the
+    /// person.
     pub const fn limits(self) -> &'static str {
         match self {
             Self::Landlock => {
@@ -72,7 +77,7 @@ impl Tier {
         }
     }
 
-    /// The name in results and records.
+    /// Returns the name that results and records use for this tier.
     pub fn name(self) -> &'static str {
         match self {
             Self::Bubblewrap => "bubblewrap",

@@ -1,6 +1,8 @@
-//! Adds up what a command's processes use: an ordinary user has no cgroup to ask.
+//! Enforces a command's limits by adding up what its processes use. We cannot ask a cgroup, because an ordinary user
+//! may not have one.
 //!
-//! It has no thread: the loop that reads the output lets it look. Between two looks a command can overshoot.
+//! The watchdog has no thread. The loop that reads the command's output calls it, and a command can exceed a limit
+//! between two checks.
 
 use std::{
     collections::BTreeSet,
@@ -23,29 +25,30 @@ use crate::{
     process_table::{ProcessUse, family, open_files},
 };
 
-/// Time between two looks at the processes; without `/proc` each starts a program.
+/// The time between two checks of the processes. It is longer without `/proc`, where each check has to start `ps`.
 const PAUSE: Duration = Duration::from_millis(if cfg!(target_os = "linux") {
     100
 } else {
     1_000
 });
-/// Time between two looks at the files, unless the disk fills fast.
+/// The time between two counts of the files. They are counted sooner if the disk fills quickly.
 const DISK_PAUSE: Duration = Duration::from_secs(5);
-/// In a large project the pause grows to this many times the last look, within a bound.
+/// In a large project, the pause grows to this many times the duration of the last count, up to [`DISK_PAUSE_MAX`].
 const DISK_PAUSE_FACTOR: u32 = 200;
 const DISK_PAUSE_MAX: Duration = Duration::from_secs(30);
-/// Entries of one directory tree that a look at the files takes in.
+/// The largest number of entries that are counted in one directory tree.
 const ENTRIES_MAX: usize = 500_000;
-/// The unit of `st_blocks`.
+/// The size of the blocks that `st_blocks` counts.
 const BLOCK_BYTES: u64 = 512;
-/// What a file counts at least, so that empty ones are not free.
+/// The smallest size that a file counts as, so that a command cannot create any number of empty files.
 const FILE_BYTES_MIN: u64 = 4096;
 
-/// Set when a watchdog has met [`ENTRIES_MAX`]; its clones share that.
+/// A flag that is set when a watchdog has reached [`ENTRIES_MAX`]. All clones share the flag.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MissedEntries(Arc<AtomicBool>);
 
 impl MissedEntries {
+    /// Clears the flag, and returns a remark for the command's output if the flag was set.
     pub(crate) fn take_remark(&self) -> Option<String> {
         self.0.swap(false, Ordering::Relaxed).then(|| {
             format!("a directory that commands can write has more than {ENTRIES_MAX} entries; the disk growth limit does not count the rest")
@@ -53,21 +56,24 @@ impl MissedEntries {
     }
 }
 
+/// Checks one command against its limits.
 pub(crate) struct Watchdog {
     pub(crate) limits: CommandLimits,
-    /// How long the command gets to clean up before it is killed.
+    /// The time that an interrupted command gets to clean up before it is killed.
     pub(crate) grace: Duration,
-    /// Where the command can write, none inside another, with the bytes that were free at the last look.
+    /// The directories that the command can write, each with the bytes that were free there at the last count. None of
+    /// them lies inside another.
     places: Vec<(PathBuf, u64)>,
+    /// A file counts as the command's if it has changed since this time, in seconds since 1970.
     began_s: i64,
     looked: Stopwatch,
     looked_at_disk: Stopwatch,
     disk_pause: Duration,
     entries_max: usize,
-    /// Where it notes, once, that it could not count all files.
+    /// The flag that this watchdog sets, at most once, if it could not count all files.
     pub(crate) missed: MissedEntries,
     has_missed: bool,
-    /// The limit that was passed, in words.
+    /// A description of the limit that the command has exceeded, if it has exceeded one.
     pub(crate) passed: Option<String>,
 }
 
@@ -75,12 +81,13 @@ impl Watchdog {
     pub(crate) fn new(limits: CommandLimits, mut writable: Vec<&Path>) -> Self {
         writable.sort();
         writable.dedup_by(|inner, outer| inner.starts_with(outer));
+
         let measured = |place: &Path| (place.to_owned(), free_bytes(place));
         Self {
             limits,
             grace: Duration::ZERO,
             places: writable.into_iter().map(measured).collect(),
-            // the clock of files lags a little
+            // We go back one second, because the clock that stamps files lags a little.
             began_s: today_s() - 1,
             looked: Stopwatch::start(),
             looked_at_disk: Stopwatch::start(),
@@ -92,12 +99,14 @@ impl Watchdog {
         }
     }
 
-    /// As Ctrl-C would: Git removes its locks, and hooks put back what they have set aside.
+    /// Interrupts the command as Ctrl-C would, and waits for it to end within the grace period. Git can then remove its
+    /// locks, and hooks can restore what they have set aside. Without a grace period this does nothing.
     pub(crate) fn interrupt(&self, child: &mut Child) {
         let (group, waited) = (Pid::from_child(child), Stopwatch::start());
         if self.grace.is_zero() || kill_process_group(group, Signal::INT).is_err() {
             return;
         }
+
         while waited.elapsed() < self.grace
             && (matches!(child.try_wait(), Ok(None)) || test_kill_process_group(group).is_ok())
         {
@@ -105,12 +114,12 @@ impl Watchdog {
         }
     }
 
-    /// How long the caller may wait before it asks again.
+    /// Returns how long the caller may wait before it has to call [`Self::objects`] again.
     pub(crate) fn patience(&self) -> Duration {
         PAUSE.saturating_sub(self.looked.elapsed())
     }
 
-    /// Looks if it is time to; true when the command has to end.
+    /// Checks the limits if a check is due. Returns true if the command has exceeded a limit and has to be killed.
     pub(crate) fn objects(&mut self, leader: u32) -> bool {
         if self.patience().is_zero() {
             self.passed = self.passed.take().or_else(|| self.look(leader));
@@ -119,11 +128,12 @@ impl Watchdog {
         self.passed.is_some()
     }
 
+    /// Returns a description of the first limit that the command exceeds now.
     fn look(&mut self, leader: u32) -> Option<String> {
         let (family, limits) = (family(leader), self.limits);
         if family.len() as u64 > limits.processes {
             Some(format!("the limit of {} processes", limits.processes))
-        } else if family.iter().map(|it| it.threads).sum::<u64>() > limits.threads {
+        } else if family.iter().map(|process| process.threads).sum::<u64>() > limits.threads {
             Some(format!("the limit of {} threads", limits.threads))
         } else if family
             .iter()
@@ -142,7 +152,8 @@ impl Watchdog {
         }
     }
 
-    /// Free space is cheap to ask for but is everybody's: it only says when counting is worth it.
+    /// Returns true if it is time to count the files. Free space is cheap to ask for, but other programs change it too,
+    /// so a sharp drop is only a reason to count sooner.
     fn is_disk_due(&self) -> bool {
         let fills = |(place, free): &(PathBuf, u64)| {
             free.saturating_sub(free_bytes(place)) > self.limits.growth_bytes / 8
@@ -150,6 +161,7 @@ impl Watchdog {
         self.looked_at_disk.elapsed() >= self.disk_pause || self.places.iter().any(fills)
     }
 
+    /// Returns the space of all files that changed since the command began, and plans the next count.
     fn growth_bytes(&mut self, family: &[ProcessUse]) -> u64 {
         let looking = Stopwatch::start();
         let (mut counted, mut bytes) = (BTreeSet::new(), 0);
@@ -158,6 +170,7 @@ impl Watchdog {
                 bytes += (file.blocks() * BLOCK_BYTES).max(FILE_BYTES_MIN);
             }
         };
+
         for (place, free) in &mut self.places {
             *free = free_bytes(place);
             let mut found = ignore::WalkBuilder::new(place)
@@ -173,10 +186,12 @@ impl Watchdog {
                 self.missed.0.store(true, Ordering::Relaxed);
             }
         }
-        // deleted files and files in memory take room as long as they are open
+
+        // Deleted files and files in memory are in no directory, but they take up space as long as they are open.
         let open = family.iter().flat_map(open_files);
         open.filter(|file| file.is_file() && file.nlink() == 0)
             .for_each(count);
+
         self.disk_pause = (looking.elapsed() * DISK_PAUSE_FACTOR).clamp(DISK_PAUSE, DISK_PAUSE_MAX);
         self.looked_at_disk = Stopwatch::start();
         bytes

@@ -1,8 +1,11 @@
-//! Tells which files of the project a command wrote, and whether somebody else wrote them meanwhile.
+//! Finds out which files of the project a command wrote, and whether somebody else wrote them at the same time.
 //!
-//! The kernel announces each system call of the command that may change a file, and waits (seccomp's user notification).
-//! inotify reports what happens to those files, by anybody. An event that no announcement explains is somebody else's.
-//! This is evidence for undo and no boundary: every call goes on. The thread ends with [`WriteWatch::finish`].
+//! The kernel announces each system call of the command that may change a file, and holds the call until we answer
+//! (seccomp's user notification). Meanwhile inotify reports what anybody does to those files. An event that no
+//! announcement explains was caused by somebody else.
+//!
+//! This collects evidence for undo. It is not a boundary, because every call is allowed to go on. The watching thread
+//! ends with [`WriteWatch::finish`].
 
 mod notifications;
 mod read_only_paths;
@@ -26,26 +29,29 @@ use crate::forwarder::receive_socket;
 pub(crate) use notifications::announce_writes;
 use tally::WriteTally;
 
-/// Watches one command, from before it starts.
+/// Watches the writes of one command. It has to be started before the command.
 #[derive(Debug)]
 pub struct WriteWatch {
-    /// The command's end of the socket over which its announcements are handed to the thread.
+    /// The socket over which the command hands its seccomp listener to the thread.
     socket: Arc<OwnedFd>,
-    /// Closed to end the thread.
+    /// Closing this socket ends the thread.
     running: UnixStream,
-    /// Gives `None` when it could not watch to the end.
+    /// The watching thread, which returns `None` if it could not watch the command to its end.
     thread: JoinHandle<Option<()>>,
     tally: Arc<Mutex<WriteTally>>,
 }
 
 impl WriteWatch {
+    /// Starts the thread that will watch a command's writes in `project`.
+    ///
     /// # Errors
-    /// When the user may have no more descriptors, threads or inotify instances.
+    /// Fails if the user has reached the limit of descriptors, threads or inotify instances.
     pub fn start(project: &Path) -> io::Result<Self> {
         let tally = Arc::new(Mutex::new(WriteTally::new(project)?));
         let shared = Arc::clone(&tally);
         let (socket, handed_over) = UnixStream::pair()?;
         let (running, ended) = UnixStream::pair()?;
+
         let thread = std::thread::Builder::new()
             .name("aiex-write-watch".to_owned())
             .spawn(move || watch(&shared, &handed_over, &ended))?;
@@ -57,7 +63,7 @@ impl WriteWatch {
         })
     }
 
-    /// For [`super::Job::write_watch`].
+    /// Returns the socket to put into [`super::Job::write_watch`].
     pub fn socket(&self) -> Arc<OwnedFd> {
         Arc::clone(&self.socket)
     }
@@ -72,19 +78,20 @@ impl WriteWatch {
         Vec::from_iter(locked(&self.tally).read_only.attempted.clone())
     }
 
-    /// `None` when the command ran unwatched: in a container, or where the kernel refuses.
+    /// Ends the watch, and returns who wrote which files. Returns `None` if the command ran unwatched, as it does in a
+    /// container or when the kernel refuses the filter.
     pub fn finish(self) -> Option<Writers> {
         drop(self.running);
         self.thread.join().ok().flatten()?;
         locked(&self.tally).writers()
     }
 
-    /// The same while the command runs, since the last [`Self::take`].
+    /// Returns who has written which files since the last [`Self::take`], while the command goes on running.
     pub fn peek(&self) -> Option<Writers> {
         locked(&self.tally).writers()
     }
 
-    /// As [`Self::peek`], and the count begins anew.
+    /// Returns the same as [`Self::peek`], and then starts a new count.
     pub fn take(&self) -> Option<Writers> {
         let mut tally = locked(&self.tally);
         let writers = tally.writers();
@@ -97,12 +104,16 @@ fn locked(tally: &Mutex<WriteTally>) -> MutexGuard<'_, WriteTally> {
     tally.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Answers the command's announcements and reads inotify's events, until the other end of `ended` is closed.
 fn watch(tally: &Mutex<WriteTally>, handed_over: &UnixStream, ended: &UnixStream) -> Option<()> {
-    let mut first = [handed_over, ended].map(|it| PollFd::new(it, PollFlags::IN));
+    let mut first = [handed_over, ended].map(|socket| PollFd::new(socket, PollFlags::IN));
     wait(&mut first)?;
+
+    // The watch was ended before any command handed over a listener.
     if first[0].revents().is_empty() {
         return None;
     }
+
     let (_, listener) = receive_socket(handed_over).ok()??;
     let events = locked(tally).start_watching();
     let mut has_processes = true;
@@ -113,16 +124,20 @@ fn watch(tally: &Mutex<WriteTally>, handed_over: &UnixStream, ended: &UnixStream
             PollFd::new(&listener, PollFlags::IN),
         ];
         wait(&mut watched[..if has_processes { 3 } else { 2 }])?;
-        let [end, _, announced] = watched.map(|it| it.revents());
+        let [end, _, announced] = watched.map(|source| source.revents());
+
         let mut tally = locked(tally);
-        // first: what happened before a call is not explained by it
+        // The events are read before the call is noted, because a call cannot explain what happened before it.
         tally.read_events();
         if !end.is_empty() {
             return Some(());
         }
+
         if announced.contains(PollFlags::IN) {
             answer(&listener, &mut tally);
         } else if !announced.is_empty() {
+            // The listener has hung up, because the last process is gone. Polling it again would return at once for
+            // ever.
             has_processes = false;
         }
     }
@@ -134,15 +149,20 @@ fn wait(watched: &mut [PollFd<'_>]) -> Option<()> {
         .map(drop)
 }
 
+/// Notes what the next announced call is about to do, and lets the call go on.
 fn answer(listener: &OwnedFd, tally: &mut WriteTally) {
-    // it fails when a signal or death took the call back
+    // Receiving fails if the call was interrupted, or its process has died.
     let Ok(call) = notifications::receive(listener) else {
         return;
     };
+
     let write = system_calls::read(&call);
     let opened = write.as_ref().ok().and_then(|write| tally.expect(write));
+
     match (notifications::let_go_on(listener, call.id), opened) {
+        // The call goes on, but we could not read which file it changes.
         (Ok(()), _) if write.is_err() => tally.note_gap(),
+        // The call was withdrawn, so it will not open the file after all.
         (Err(_), Some(path)) => tally.withdraw_open(&path),
         _ => {}
     }

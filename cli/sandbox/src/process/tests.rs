@@ -1,4 +1,4 @@
-//! Real child processes: their output, limits and ends.
+//! These tests start real child processes, and check their output, their limits and how they end.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The three calls of `seccomp_unotify(2)`, for which neither rustix nor seccompiler has a safe form.
+//! Wraps the three calls of `seccomp_unotify(2)`, because neither rustix nor seccompiler offers a safe form of them.
 #![allow(unsafe_code)]
 
 use std::{
@@ -13,10 +13,12 @@ use std::{
 
 use super::{super::forwarder::send_socket, system_calls};
 
-/// Has the command announce its writes, to whoever reads `socket`. Where the kernel refuses, it runs unwatched.
+/// Makes the command announce its writes to whoever receives the listener from `socket`. If the kernel refuses the
+/// filter, the command runs unwatched.
 pub(crate) fn announce_writes(command: &mut Command, socket: Arc<OwnedFd>) {
     let filter = system_calls::filter();
-    // SAFETY: the closure makes system calls only; it allocates nothing and takes no lock.
+
+    // SAFETY: The closure only makes system calls. It allocates nothing and takes no lock.
     unsafe {
         command.pre_exec(move || {
             install(&filter).map_or(Ok(()), |listener| send_socket(&socket, 0, &listener))
@@ -24,11 +26,11 @@ pub(crate) fn announce_writes(command: &mut Command, socket: Arc<OwnedFd>) {
     }
 }
 
-/// The next call that waits.
+/// Receives the next system call that is waiting for our answer.
 pub(super) fn receive(listener: &OwnedFd) -> io::Result<libc::seccomp_notif> {
-    // SAFETY: it consists of numbers, and the kernel wants them zero.
+    // SAFETY: The struct consists only of numbers, and the kernel requires them to be zero.
     let mut call: libc::seccomp_notif = unsafe { std::mem::zeroed() };
-    // SAFETY: this request writes one `seccomp_notif`.
+    // SAFETY: This request writes one `seccomp_notif`.
     let code = unsafe {
         libc::ioctl(
             listener.as_raw_fd(),
@@ -36,12 +38,13 @@ pub(super) fn receive(listener: &OwnedFd) -> io::Result<libc::seccomp_notif> {
             &raw mut call,
         )
     };
+
     (code == 0)
         .then_some(call)
         .ok_or_else(io::Error::last_os_error)
 }
 
-/// Fails when the call was taken back meanwhile.
+/// Lets a waiting call go on. This fails if the call has been withdrawn in the meantime.
 pub(super) fn let_go_on(listener: &OwnedFd, id: u64) -> io::Result<()> {
     let mut answer = libc::seccomp_notif_resp {
         id,
@@ -49,7 +52,8 @@ pub(super) fn let_go_on(listener: &OwnedFd, id: u64) -> io::Result<()> {
         error: 0,
         flags: libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32,
     };
-    // SAFETY: this request reads one `seccomp_notif_resp`.
+
+    // SAFETY: This request reads one `seccomp_notif_resp`.
     let code = unsafe {
         libc::ioctl(
             listener.as_raw_fd(),
@@ -57,12 +61,14 @@ pub(super) fn let_go_on(listener: &OwnedFd, id: u64) -> io::Result<()> {
             &raw mut answer,
         )
     };
+
     (code == 0)
         .then_some(())
         .ok_or_else(io::Error::last_os_error)
 }
 
-/// Needs Linux 5.19, from which on a signal does not break off a call that is being looked at.
+/// Installs the filter in this process, and returns its listener. This needs Linux 5.19, the first version in which an
+/// ordinary signal does not interrupt a call that we are examining.
 fn install(filter: &[libc::sock_filter]) -> Option<OwnedFd> {
     rustix::thread::set_no_new_privs(true).ok()?;
     let program = libc::sock_fprog {
@@ -71,7 +77,8 @@ fn install(filter: &[libc::sock_filter]) -> Option<OwnedFd> {
     };
     let flags =
         libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV;
-    // SAFETY: the kernel only reads the program, which lives until the call returns.
+
+    // SAFETY: The kernel only reads the program, which lives until the call returns.
     let listener = unsafe {
         libc::syscall(
             libc::SYS_seccomp,
@@ -80,7 +87,10 @@ fn install(filter: &[libc::sock_filter]) -> Option<OwnedFd> {
             &raw const program,
         )
     };
-    let listener = i32::try_from(listener).ok().filter(|it| *it >= 0)?;
-    // SAFETY: the kernel has just opened it, and nobody else has it.
+
+    let listener = i32::try_from(listener)
+        .ok()
+        .filter(|descriptor| *descriptor >= 0)?;
+    // SAFETY: The kernel has just opened the descriptor, and nobody else owns it.
     Some(unsafe { OwnedFd::from_raw_fd(listener) })
 }

@@ -8,11 +8,11 @@ use std::{
 
 use super::system_calls::{AnnouncedWrite, WRITING};
 
-/// Absolute paths of files and directories.
+/// The files and directories that are read-only for a command, as absolute paths.
 #[derive(Debug, Default)]
 pub(super) struct ReadOnlyPaths {
     pub(super) all: Vec<PathBuf>,
-    /// Those that the command has tried to change.
+    /// The read-only paths that the command has tried to change.
     pub(super) attempted: BTreeSet<PathBuf>,
 }
 

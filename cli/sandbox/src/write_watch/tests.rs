@@ -1,4 +1,5 @@
-//! A shell is the command. At `pause` it waits while the person, another shell, does their part.
+//! In these tests the command is a shell. It waits at `pause` while another shell, which plays the person, changes
+//! files.
 
 use std::{
     collections::BTreeSet,
