@@ -12,6 +12,8 @@ use crate::{is_checked, is_elixir};
 pub struct Layout {
     /// The VM has native coverage.
     pub can_record: bool,
+    /// Says which private part of Elixir is not as expected. The tests then run by the plain `mix test`.
+    pub(crate) why_plain: Option<String>,
     /// The project, its umbrella's applications and its dependencies by path.
     pub applications: Vec<String>,
     pub tests: BTreeSet<String>,
@@ -45,6 +47,7 @@ impl Layout {
             };
             match kind {
                 "records" => layout.can_record = value == "true",
+                "why_plain" if !value.is_empty() => layout.why_plain = Some(value.to_owned()),
                 "toolchain" => layout.toolchain += value,
                 "setting" => layout.settings += value,
                 "application" => layout.applications.push(value.to_owned()),

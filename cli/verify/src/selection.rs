@@ -121,6 +121,9 @@ pub fn why_all<'p>(
     now: &Inputs,
     mut changed: impl Iterator<Item = &'p String>,
 ) -> String {
+    if layout.why_plain.is_some() {
+        return "nothing is recorded with this Elixir".to_owned();
+    }
     if !layout.can_record {
         return "this Elixir or OTP cannot record what tests use; that needs OTP 27 or later"
             .to_owned();

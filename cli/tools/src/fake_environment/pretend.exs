@@ -17,7 +17,7 @@ defmodule Mix.Tasks.Aiex.Elsewhere do
   # Before Mix reads the project.
   def prepare do
     Mix.start()
-    Mix.ProjectStack.post_config(version: @version)
+    Aiex.PrivateApi.override_next_project(version: @version)
   end
 
   # Dependencies are checked against the true version: they need not be compiled again.

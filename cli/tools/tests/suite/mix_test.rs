@@ -300,3 +300,21 @@ fn a_read_only_command_is_told_of_the_files_that_it_changed_and_not_of_touched_o
     );
     assert_eq!(project.text("data/rates.csv"), "1");
 }
+
+#[test]
+fn without_elixirs_private_parts_the_plain_mix_test_decides_on_every_elixir() {
+    let project = shop(None, &[("a", "assert Shop.rate() == 7"), ("b", ":ok")]);
+    let all_fail = r#"for feature <- Aiex.PrivateApi.features(),
+  do: :persistent_term.put({Aiex.PrivateApi, feature}, {:error, "it has changed"})
+"#;
+    project.put("mix.exs", &(all_fail.to_owned() + &project.text("mix.exs")));
+
+    for (old, new) in [("other1", "other2"), ("other2", "other3")] {
+        let (verdict, ran) = change(&project, LIB, old, new);
+        check(&verdict, "passed", "not as Aiex expects: it has changed");
+        assert_eq!(ran.trim_start_matches(['.', ' ']), "a b");
+    }
+
+    let (verdict, _ran) = change(&project, LIB, "@rate 7", "@rate 8");
+    check(&verdict, "failed", "test/a_test.exs");
+}

@@ -128,6 +128,11 @@ impl TestsStep<'_> {
         self.summary
             .note_withheld(withheld_variables(&suite.needs, attempt.runner.machine()));
 
+        let why_plain = suite.layout.why_plain.iter();
+        self.summary.add_remarks(why_plain.map(|why| {
+            format!("ran the plain mix test without records, because this Elixir is not as Aiex expects: {why}")
+        }));
+
         if let Some(taken) = namesakes.iter().find(|namesake| namesake.is_new) {
             return Ok(Some(self.summary.refuse(taken.to_string())));
         }

@@ -114,6 +114,7 @@ impl Executor {
         ];
         job.env
             .extend(variables.map(|(name, path)| (name.to_owned(), path.display().to_string())));
+        job.env.push(("AIEX_BOOT".to_owned(), BOOT.to_owned()));
         job.mounts.push(Mount::same(script, Access::Read));
         job.mounts
             .push(Mount::same(exchange.place.path(), Access::Write));

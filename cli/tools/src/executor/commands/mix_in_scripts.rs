@@ -7,7 +7,6 @@ use aiex_graph::mix_file::read_mix_file;
 use aiex_project::WorkspacePath;
 use aiex_sandbox::{Access, Job, Mount, Tier};
 use aiex_tool_calls::RunCommand;
-use aiex_verify::project_vm::BOOT;
 
 use super::{super::Executor, exchange::Exchange};
 use crate::error::{Error, Result};
@@ -93,7 +92,6 @@ impl Executor {
             "PATH",
             format!("{}:{}", directory.display(), self.path_inside().text()),
         );
-        set("AIEX_BOOT", BOOT.to_owned());
         set("AIEX_TEST_TASKS", test_tasks.to_owned());
         Ok(())
     }

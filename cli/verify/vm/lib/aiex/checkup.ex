@@ -9,35 +9,23 @@ defmodule Aiex.Checkup do
 
     if wanted && !Version.match?(System.version(), wanted),
       do:
-        raise(Mix.ElixirVersionError,
-          target: Mix.Project.config()[:app],
-          expected: wanted,
-          actual: System.version()
+        Mix.raise(
+          "You're trying to run #{inspect(Mix.Project.config()[:app])} on Elixir v#{System.version()} but it has declared in its mix.exs file it supports only Elixir #{wanted}"
         )
 
     Mix.Task.run("loadpaths", ["--no-deps-check"])
 
-    for dep <- Enum.map(Mix.Dep.cached(), &Mix.Dep.check_lock/1) do
-      cond do
-        Mix.Dep.ok?(dep) or (Mix.Dep.compilable?(dep) and !dep.scm.fetchable?()) ->
-          say.(["built", dep.app])
-
-        Mix.Dep.compilable?(dep) ->
-          say.(["unbuilt", dep.app])
-
-        true ->
-          say.([
-            "unusable",
-            dep.app,
-            dep |> Mix.Dep.format_status() |> String.replace(~r/\s+/, " ")
-          ])
+    for {app, state} <- Aiex.PrivateApi.dependency_states() do
+      case state do
+        {:unusable, why} -> say.(["unusable", app, String.replace(why, ~r/\s+/, " ")])
+        state -> say.([state, app])
       end
     end
 
     runtime = Mix.Project.config()[:config_path] |> Path.dirname() |> Path.join("runtime.exs")
-    if File.exists?(runtime), do: Mix.Tasks.Loadconfig.load_runtime(runtime)
+    if File.exists?(runtime), do: Aiex.PrivateApi.load_runtime_config(runtime)
 
-    for [app, repos] <- :ets.match(:ac_tab, {{:env, :"$1", :ecto_repos}, :"$2"}),
+    for {{app, :ecto_repos}, repos} <- Aiex.PrivateApi.application_settings(),
         repo <- repos,
         {host, port} <- [address(repo, Application.get_env(app, repo, []))],
         do: say.(["database", host, port, refusal(repo, host, port)])

@@ -42,7 +42,7 @@ defmodule Aiex.Compile do
     File.write!(Path.join(directory, "doubts"), Enum.map(Aiex.Claim.doubts(claim), &line/1))
 
     strict =
-      for {root, config} <- Aiex.Layout.projects(),
+      for {root, config} <- Aiex.Project.members(),
           config[:elixirc_options][:warnings_as_errors] ||
             Enum.any?(List.wrap(config[:aliases][:test]), &strict_step?/1),
           do: [root, ?\n]
@@ -90,10 +90,8 @@ defmodule Aiex.Compile do
     files = for warning <- warnings, do: hd(String.split(warning, "\t"))
 
     modules =
-      for {root, config} <- Aiex.Layout.projects(),
-          build = Aiex.Layout.build(config[:app]),
-          {:ok, manifest} <- [Aiex.Manifest.read(Aiex.Manifest.path(build))],
-          source <- Aiex.Manifest.sources(manifest),
+      for {root, config} <- Aiex.Project.members(),
+          source <- Aiex.Project.sources(config[:app]),
           Path.expand(source.path, root) in files,
           module <- source.modules,
           do: Atom.to_string(module)
@@ -107,7 +105,7 @@ defmodule Aiex.Compile do
   # As `recompile` of IEx does, so that it also works in a VM that has compiled before.
   defp compile do
     config = Mix.Project.config()
-    projects = for {_root, it} <- Aiex.Layout.projects(), do: it
+    projects = for {_root, it} <- Aiex.Project.members(), do: it
 
     compilers =
       Enum.uniq([
@@ -139,8 +137,8 @@ defmodule Aiex.Compile do
 
   # To warn that a module is redefined, the compiler loads the library's. From 1.19 on that one stays.
   defp unload_redefined do
-    for {_root, config} <- Aiex.Layout.projects(),
-        own = Aiex.Layout.build(config[:app]),
+    for {_root, config} <- Aiex.Project.members(),
+        own = Aiex.Project.build(config[:app]),
         {:ok, names} <- [File.ls(Path.join(own, "ebin"))],
         name <- names,
         Path.extname(name) == ".beam",
@@ -194,7 +192,7 @@ defmodule Aiex.Compile do
 
     files =
       Mix.Project.config()[:elixirc_paths]
-      |> Mix.Utils.extract_files([:ex])
+      |> Aiex.PrivateApi.find_files("*.ex")
       |> Enum.map(&Path.expand/1)
 
     errors = errors(files, @rounds_max)

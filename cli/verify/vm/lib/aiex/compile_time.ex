@@ -5,7 +5,7 @@ defmodule Aiex.CompileTime do
   there.
   """
 
-  alias Aiex.{Coverage, Layout, Manifest}
+  alias Aiex.{Coverage, Project, TermFile}
 
   @doc """
   Returns the result of `compile`. A file counts as observed only in the version that the build
@@ -17,7 +17,7 @@ defmodule Aiex.CompileTime do
 
   defp observed(target, compile) do
     known = read()
-    Enum.each(Layout.modules(), &Coverage.take/1)
+    Enum.each(Project.modules(), &Coverage.take/1)
     :ets.new(__MODULE__, [:named_table, :public])
     tracers = Code.get_compiler_option(:tracers)
     Code.put_compiler_option(:tracers, [__MODULE__ | tracers])
@@ -36,7 +36,7 @@ defmodule Aiex.CompileTime do
     files = for {file} <- compiled, into: known.files, do: file
 
     ran =
-      for module <- Layout.modules(),
+      for module <- Project.modules(),
           taken = Coverage.take(module),
           taken != [],
           into: %{},
@@ -61,7 +61,7 @@ defmodule Aiex.CompileTime do
   def read do
     digest = build_digest()
 
-    case Manifest.read(path()) do
+    case TermFile.read(path()) do
       {:ok, {^digest, seen}} -> seen
       _of_another_build -> %{files: MapSet.new(), ran: %{}}
     end
@@ -86,8 +86,8 @@ defmodule Aiex.CompileTime do
   defp union(old, new), do: :lists.usort(old ++ new)
 
   defp build_digest do
-    for {app, _root} <- Layout.applications(),
-        {:ok, bytes} <- [File.read(Manifest.path(Layout.build(app)))],
+    for {app, _root} <- Project.applications(),
+        {:ok, bytes} <- [File.read(Project.manifest(app))],
         do: :erlang.md5(bytes)
   end
 

@@ -7,7 +7,7 @@ defmodule Aiex.EditedFiles do
   Their modules lie in the directory `edited`, first in the code path. Mix's build is not touched.
   """
 
-  alias Aiex.{CompileTime, Interface, Layout, Manifest}
+  alias Aiex.{CompileTime, Interface, PrivateApi, Project}
 
   # Any other may make code from the sources, or check them.
   @known_compilers ~w(yecc leex erlang elixir app gettext phoenix phoenix_live_view)a
@@ -22,15 +22,17 @@ defmodule Aiex.EditedFiles do
   @spec reset() :: term()
   def reset do
     Enum.each(Map.keys(edited()), &forget/1)
-    Process.put(:source_paths, source_paths(Layout.projects()))
+    Process.put(:source_paths, source_paths(Project.members()))
   end
 
   @doc "Compiles the edited sources, and returns the `files` and `warnings` of each."
   @spec compile(Path.t()) :: {:ok, [map()]} | :source_error | :needs_mix
   def compile(exchange) do
-    projects = Layout.projects()
+    projects = Project.members()
 
-    with true <- Aiex.Coverage.available?() and Enum.all?(projects, &plain?/1),
+    with true <-
+           Aiex.Coverage.available?() and PrivateApi.problems() == [] and
+             Enum.all?(projects, &plain?/1),
          true <- source_paths(projects) == Process.get(:source_paths),
          sources = Enum.flat_map(projects, &sources/1),
          changed = Aiex.StaleSources.changed(sources),
@@ -64,12 +66,11 @@ defmodule Aiex.EditedFiles do
         do:
           config[:elixirc_paths]
           |> Enum.map(&Path.expand(&1, root))
-          |> Mix.Utils.extract_files("*")
+          |> PrivateApi.find_files("*")
   end
 
   defp sources({root, config}) do
-    for {:ok, manifest} <- [Manifest.read(Manifest.path(Layout.build(config[:app])))],
-        source <- Manifest.sources(manifest),
+    for source <- Project.sources(config[:app]),
         do: Map.merge(source, %{path: Path.expand(source.path, root), root: root, config: config})
   end
 
@@ -152,10 +153,7 @@ defmodule Aiex.EditedFiles do
     Application.put_env(:logger, :compile_time_application, config[:app])
 
     try do
-      case Enum.find(Mix.Dep.cached(), &(&1.opts[:dest] == root)) do
-        nil -> compile.()
-        application -> Mix.Dep.in_dependency(application, fn _ -> compile.() end)
-      end
+      PrivateApi.in_dependency(root, compile)
     after
       Code.compiler_options(previous)
       Application.put_env(:logger, :compile_time_application, nil)
@@ -180,7 +178,7 @@ defmodule Aiex.EditedFiles do
 
   defp unseen?(source, ran) do
     %{beams: beams} = edited()[source.path]
-    built = &File.read!(Path.join(Layout.build(source.config[:app]), "ebin/#{&1}.beam"))
+    built = &File.read!(Path.join(Project.build(source.config[:app]), "ebin/#{&1}.beam"))
 
     Enum.sort(Map.keys(beams)) == Enum.sort(source.modules) and
       Enum.all?(beams, fn {module, code} ->

@@ -89,8 +89,8 @@ defmodule Aiex.Evaluation do
 
   defp template(name, uses_conn?) do
     known =
-      for {app, _root} <- Aiex.Layout.applications(),
-          beam <- Path.wildcard(Path.join(Aiex.Layout.build(app), "ebin/Elixir.*Case.beam")),
+      for {app, _root} <- Aiex.Project.applications(),
+          beam <- Path.wildcard(Path.join(Aiex.Project.build(app), "ebin/Elixir.*Case.beam")),
           do: beam |> Path.basename(".beam") |> String.to_atom()
 
     ending = fn last -> Enum.find(known, &String.ends_with?("#{&1}", "." <> last)) end

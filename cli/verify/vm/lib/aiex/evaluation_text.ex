@@ -114,7 +114,11 @@ defmodule Aiex.EvaluationText do
   @doc "Returns the frames above the evaluated code."
   @spec frames(Exception.stacktrace()) :: Exception.stacktrace()
   def frames(stack),
-    do: Enum.take_while(stack, &(elem(&1, 0) not in [Aiex.Evaluation, ExUnit.Runner]))
+    do:
+      Enum.take_while(
+        stack,
+        &(elem(&1, 0) not in [Aiex.Evaluation | Aiex.PrivateApi.names(:test_runner)])
+      )
 
   @doc "Shortens a long list of columns, which would hide the rest of a statement."
   @spec statement(String.t()) :: String.t()

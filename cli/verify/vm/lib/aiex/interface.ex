@@ -6,8 +6,8 @@ defmodule Aiex.Interface do
   def same?(old, new, ran), do: ran != :unknown and of(old, ran) === of(new, ran)
 
   defp of(beam, ran) do
-    with {:ok, {_, chunks}} <- :beam_lib.chunks(beam, [:debug_info, :attributes, :exports]),
-         {_, :elixir_erl, {:elixir_v1, info, specs}} <- chunks[:debug_info],
+    with {:ok, {_, chunks}} <- :beam_lib.chunks(beam, [:attributes, :exports]),
+         {:ok, info, specs} <- Aiex.PrivateApi.debug_info(beam),
          # Mix consolidates protocols, and a NIF cannot be loaded twice
          false <-
            Keyword.has_key?(chunks[:attributes], :__protocol__) or

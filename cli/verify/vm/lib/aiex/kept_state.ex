@@ -27,7 +27,7 @@ defmodule Aiex.KeptState do
           do: {{:persistent_term, key}, value}
 
     settings =
-      for [app, key, value] <- :ets.match(:ac_tab, {{:env, :"$1", :"$2"}, :"$3"}),
+      for {{app, key}, value} <- Aiex.PrivateApi.application_settings(),
           app not in @runtime,
           do: {{Application, {app, key}}, value}
 
@@ -63,7 +63,9 @@ defmodule Aiex.KeptState do
 
   defp table(id) do
     with [_ | _] = info <- :ets.info(id),
-         true <- info[:size] > 0 and info[:name] not in [:ac_tab, Aiex.SuiteFiles],
+         true <-
+           info[:size] > 0 and
+             info[:name] not in [Aiex.SuiteFiles | Aiex.PrivateApi.names(:application_table)],
          false <- :application.get_application(info[:owner]) in Enum.map(@runtime, &{:ok, &1}) do
       small? = info[:memory] <= @hashed_words_max and info[:protection] != :private
       [{{:ets, id}, {info[:size], info[:memory], small? && :erlang.phash2(:ets.tab2list(id))}}]

@@ -7,9 +7,10 @@ defmodule Aiex.KeptTests do
   of functions calls nothing but pure functions and the plumbing of macros.
   """
 
+  alias Aiex.PrivateApi
+
   @pure ~w(Access Atom Decimal Enum ExUnit Float Function Integer Kernel Keyword List Macro Map MapSet
-           Module Range Regex String Tuple URI Version :lists :maps :erlang :re :elixir_def :elixir_module
-           :elixir_quote :elixir_utils)
+           Module Range Regex String Tuple URI Version :lists :maps :erlang :re)
   @impure ~w(random shuffle take_random apply self send spawn spawn_link make_ref put get erase
              date time localtime universaltime system_time monotonic_time timestamp unique_integer
              system_info configure configuration after_suite start set)a
@@ -36,14 +37,15 @@ defmodule Aiex.KeptTests do
   defp listed?(module, _name) when module in [Access, Keyword, Map, :maps], do: true
 
   defp listed?(module, name),
-    do: hd(String.split(inspect(module), ".")) in @pure and name not in @impure
+    do:
+      (hd(String.split(inspect(module), ".")) in @pure or
+         module in PrivateApi.names(:compiler_plumbing)) and name not in @impure
 
   defp defined_purely?(_module, _name, _arity, 0), do: false
 
   defp defined_purely?(module, name, arity, depth) do
     with {_, beam, _} <- :code.get_object_code(module),
-         {:ok, {_, [debug_info: {_, :elixir_erl, {:elixir_v1, info, _}}]}} <-
-           :beam_lib.chunks(beam, [:debug_info]),
+         {:ok, info, _specs} <- PrivateApi.debug_info(beam),
          {_, _, _, clauses} <- List.keyfind(info.definitions, {name, arity}, 0) do
       bodies = for {_, _, _, body} <- clauses, do: body
       Enum.all?(Macro.prewalker(bodies), &pure_node?(&1, module, depth - 1))
@@ -78,8 +80,8 @@ defmodule Aiex.KeptTests do
     with modules when is_list(modules) <- Process.get(__MODULE__, []),
          [] <- List.keydelete(after_compile, ExUnit.Case, 0),
          # before Elixir 1.18, a module can be registered only while it compiles
-         true <- not registers? or function_exported?(module, :__ex_unit__, 1) do
-      async? = registers? and module.__ex_unit__(:config).async?
+         true <- not registers? or PrivateApi.test_module_options(module) != nil do
+      async? = registers? and PrivateApi.test_module_options(module).async?
 
       Process.put(
         __MODULE__,
@@ -94,8 +96,7 @@ defmodule Aiex.KeptTests do
   @spec write(Path.t(), String.t() | nil) :: term()
   def write(file, token) do
     with true <- token != nil, [_ | _] = modules <- Process.get(__MODULE__) do
-      :prim_file.make_dir(Path.dirname(path(file)))
-      :prim_file.write_file(path(file), :erlang.term_to_binary({token, modules}))
+      PrivateApi.write_untraced(path(file), :erlang.term_to_binary({token, modules}))
     end
   end
 
@@ -108,7 +109,7 @@ defmodule Aiex.KeptTests do
     for [token, file] <- Enum.map(valid, &String.split(&1, " ", parts: 2)),
         file = Path.expand(file, root),
         file in here,
-        {:ok, {^token, modules}} <- [Aiex.Manifest.read(path(file))],
+        {:ok, {^token, modules}} <- [Aiex.TermFile.read(path(file))],
         into: %{},
         do: {file, modules}
   end
@@ -123,7 +124,7 @@ defmodule Aiex.KeptTests do
     for %{name: name} = module <- modules do
       {:module, _} = :code.load_binary(name, [], module.code)
       Aiex.SuiteFiles.define(file, name, module.registers?)
-      if module.registers?, do: ExUnit.Case.__after_compile__(%{module: name}, module.code)
+      if module.registers?, do: PrivateApi.register_test_module(name, module.code)
     end
 
     Aiex.SuiteFiles.loaded(file, 0)

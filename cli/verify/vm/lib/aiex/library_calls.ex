@@ -7,7 +7,7 @@ defmodule Aiex.LibraryCalls do
     ebin = used |> :code.which() |> to_string() |> Path.dirname()
     app = ebin |> Path.dirname() |> Path.basename() |> String.to_atom()
 
-    if app in (Mix.Project.deps_apps() -- Keyword.keys(Aiex.Layout.applications())) do
+    if app in (Mix.Project.deps_apps() -- Keyword.keys(Aiex.Project.applications())) do
       beams = Path.wildcard(Path.join(ebin, "*.beam"))
       Enum.find_value(beams, &calling(File.read!(&1), name, arity))
     end
@@ -16,9 +16,7 @@ defmodule Aiex.LibraryCalls do
   defp calling(beam, name, arity) do
     with {:ok, {module, [atoms: atoms]}} <- :beam_lib.chunks(beam, [:atoms]),
          true <- List.keymember?(atoms, name, 1),
-         {:ok, {_, [debug_info: {_, :elixir_erl, data}]}} <-
-           :beam_lib.chunks(beam, [:debug_info]),
-         {:ok, %{definitions: all}} <- :elixir_erl.debug_info(:elixir_v1, module, data, []),
+         {:ok, %{definitions: all}, _specs} <- Aiex.PrivateApi.debug_info(beam),
          bodies = for({_, _, _, clauses} <- all, {_, _, _, body} <- clauses, do: body),
          true <- Enum.any?(Macro.prewalker(bodies), &(called(&1) == {name, arity})) do
       module

@@ -9,9 +9,6 @@ defmodule Aiex.Lookups do
     undefined: {:error_handler, :undefined_function, 3},
     exists: {:code, :ensure_loaded, 1},
     docs: {Code, :fetch_docs, 1},
-    module: {Code.Typespec, :fetch_specs, 1},
-    module: {Code.Typespec, :fetch_types, 1},
-    module: {Code.Typespec, :fetch_callbacks, 1},
     # A mock library replaces a module, and its counters with it.
     replaced: {:code, :load_binary, 3},
     replaced: {:code, :delete, 1},
@@ -29,11 +26,14 @@ defmodule Aiex.Lookups do
 
   @doc "Returns the functions that have to be traced."
   @spec traced() :: [{module(), atom(), arity() | :_}]
-  def traced, do: Keyword.values(@traced)
+  def traced, do: Keyword.values(@traced) ++ Aiex.PrivateApi.typespec_readers()
 
   @doc "Reduces a traced call to the part that is worth keeping."
   @spec event({module(), atom(), list()}) :: {atom(), term()}
-  def event({module, name, arguments}), do: event(@kinds[{module, name}], arguments)
+  def event({module, name, arguments}) do
+    # The readers of typespecs are not in the table. They depend on a whole module.
+    event(Map.get(@kinds, {module, name}, :module), arguments)
+  end
 
   @doc """
   Returns the entries of a record for an event. `own` says where each module of the project comes
@@ -102,7 +102,7 @@ defmodule Aiex.Lookups do
   defp followed([name | rest], above, links) do
     place = if above == "", do: name, else: Path.join(above, name)
 
-    case links > 0 and :prim_file.read_link(place) do
+    case links > 0 and Aiex.PrivateApi.read_link(place) do
       {:ok, target} ->
         [place | followed(Path.split(Path.expand(target, above)) ++ rest, "", links - 1)]
 

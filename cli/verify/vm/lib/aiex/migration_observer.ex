@@ -103,7 +103,7 @@ defmodule Aiex.MigrationObserver do
     :ets.insert(__MODULE__, module: module, direction: :up, statements: 0, is_trial: false)
 
     unless in_transaction?,
-      do: Aiex.Hooks.install(%{Ecto.Adapters.SQL => @statements}, Aiex.OwnTransactions)
+      do: Aiex.PrivateApi.hook(Ecto.Adapters.SQL, @statements, Aiex.OwnTransactions)
 
     with :already_up <- Ecto.Migrator.up(repo, version, __MODULE__, options),
          do: raise("another migration has the version #{version}")

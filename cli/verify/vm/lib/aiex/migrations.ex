@@ -43,8 +43,8 @@ defmodule Aiex.Migrations do
   # Writes to `schemas` what each Ecto schema selects: module, prefix, table and column, with tabs.
   def schemas(results) do
     lines =
-      for {app, _root} <- Aiex.Layout.applications(),
-          beam <- Path.wildcard(Path.join(Aiex.Layout.build(app), "ebin/*.beam")),
+      for {app, _root} <- Aiex.Project.applications(),
+          beam <- Path.wildcard(Path.join(Aiex.Project.build(app), "ebin/*.beam")),
           {:ok, {module, [exports: exports]}} <- [:beam_lib.chunks(to_charlist(beam), [:exports])],
           {:__schema__, 2} in exports and {:__changeset__, 0} in exports,
           table = module.__schema__(:source),
@@ -294,7 +294,7 @@ defmodule Aiex.Migrations do
       ])
 
     case role == nil and not String.contains?(text, ["Code.", "File."]) and
-           Aiex.Manifest.read(kept) do
+           Aiex.TermFile.read(kept) do
       {:ok, modules} ->
         for {module, code} <- modules,
             {:module, _} = :code.load_binary(module, [], code),

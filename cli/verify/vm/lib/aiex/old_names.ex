@@ -9,22 +9,22 @@ defmodule Aiex.OldNames do
   def holders([]), do: []
 
   def holders(gone) do
-    for {app, _root} <- Aiex.Layout.applications(),
-        beam <- Path.wildcard(Path.join(Aiex.Layout.build(app), "ebin/*.beam")),
+    for {app, _root} <- Aiex.Project.applications(),
+        beam <- Path.wildcard(Path.join(Aiex.Project.build(app), "ebin/*.beam")),
         reason <- in_module(to_charlist(beam), gone),
         do: reason
   end
 
   defp in_module(beam, gone) do
-    case :beam_lib.chunks(beam, [:debug_info]) do
-      {:ok, {module, [debug_info: {_, :elixir_erl, {:elixir_v1, info, _specs}}]}} ->
+    case Aiex.PrivateApi.debug_info(beam) do
+      {:ok, %{module: module} = info, _specs} ->
         for {{name, arity}, _kind, meta, clauses} <- info.definitions,
             {old, line} <- Enum.uniq(find(in_effect(clauses), gone, meta[:line] || 1)) do
           {file, _} = meta[:file] || {info.file, 0}
           reason("#{inspect(module)}.#{name}/#{arity}", old, file, line)
         end
 
-      _ ->
+      :error ->
         {:ok, {module, chunks}} = :beam_lib.chunks(beam, [:atoms, :compile_info])
 
         for {_, old} <- chunks[:atoms],

@@ -4,7 +4,7 @@ defmodule Aiex.OwnTransactions do
   for name <- [:execute_ddl, :query, :query!] do
     def unquote(name)(repo, first, second, options) do
       run = fn ->
-        Aiex.Hooks.original(Ecto.Adapters.SQL).unquote(name)(repo, first, second, options)
+        Aiex.PrivateApi.original(Ecto.Adapters.SQL).unquote(name)(repo, first, second, options)
       end
 
       # the observer's own questions have no event

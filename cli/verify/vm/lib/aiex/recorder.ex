@@ -13,14 +13,6 @@ defmodule Aiex.Recorder do
   alias Aiex.{CallCounters, Coverage, KeptState, Lookups, ProcessOwners}
 
   @everyone {:run, ""}
-  # The reads of these functions are no inputs: Mix lists the test files, and ExUnit looks for
-  # those that once failed.
-  @muted [
-    {Mix.Tasks.Test, :extract_files, 2},
-    {Mix.Utils, :extract_files, 2},
-    {ExUnit.FailuresManifest, :write!, 2}
-  ]
-  @muted_modules Enum.map(@muted, &elem(&1, 0))
   @hot_check_ms 25
   # With more processes than this, we no longer tell them apart.
   @processes_max 200_000
@@ -98,18 +90,19 @@ defmodule Aiex.Recorder do
   defp init(request) do
     Process.flag(:priority, :high)
     Process.flag(:message_queue_data, :off_heap)
-    modules = Aiex.Layout.modules()
+    modules = Aiex.Project.modules()
 
     for module <- modules,
         Coverage.take(module) == :unknown,
         :code.soft_purge(module),
         do: :code.load_file(module)
 
+    searches = Aiex.PrivateApi.test_file_searches()
     session = :trace.session_create(__MODULE__, self(), [])
 
     for {functions, match} <- [
           {Lookups.traced(), true},
-          {@muted, [{:_, [], [{:exception_trace}]}]}
+          {Keyword.values(searches), [{:_, [], [{:exception_trace}]}]}
         ],
         {module, _, _} = function <- functions,
         Code.ensure_loaded?(module),
@@ -121,6 +114,7 @@ defmodule Aiex.Recorder do
       own: Map.from_keys(modules, :compiled),
       seen: MapSet.new(Aiex.SettingFiles.all(), &{&1, self()}),
       mix: nil,
+      searches: Map.new(searches, fn {tool, {module, _name, _arity}} -> {module, tool} end),
       muted: MapSet.new(),
       owners: ProcessOwners.new(),
       counters: nil,
@@ -201,9 +195,11 @@ defmodule Aiex.Recorder do
       else: state
   end
 
-  defp observe({:trace_ts, pid, :call, {module, _, _}, _}, state) when module in @muted_modules do
-    # A test may call these functions, too, and then their reads count.
-    of_tool? = pid == state.mix or module == ExUnit.FailuresManifest
+  # Mix lists the test files, and ExUnit looks for those that once failed. These reads are no inputs.
+  defp observe({:trace_ts, pid, :call, {module, _, _}, _}, %{searches: searches} = state)
+       when is_map_key(searches, module) do
+    # A test may call Mix's functions, too, and then their reads count.
+    of_tool? = pid == state.mix or searches[module] == :ex_unit
     if of_tool?, do: %{state | muted: MapSet.put(state.muted, pid)}, else: state
   end
 

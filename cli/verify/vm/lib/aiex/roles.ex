@@ -16,7 +16,7 @@ defmodule Aiex.Roles do
     end
 
     lines =
-      for {root, config} <- Aiex.Layout.projects(),
+      for {root, config} <- Aiex.Project.members(),
           directory = Path.expand(inside(root), scratch),
           {role, path} <- roles(root, directory, config) do
         "#{role}\t#{Path.relative_to(path, scratch)}\n"
@@ -32,11 +32,11 @@ defmodule Aiex.Roles do
     relative = fn paths -> Enum.map(paths, &Path.relative_to(&1, root)) end
     sources = relative.(config[:elixirc_paths] || ["lib"])
     tests = relative.(config[:test_paths] || ["test"])
-    compiled = File.cd!(directory, fn -> Mix.Utils.extract_files(sources, [:ex]) end)
+    compiled = File.cd!(directory, fn -> Aiex.PrivateApi.find_files(sources, "*.ex") end)
 
     [
       compiled: compiled,
-      test: Aiex.Layout.tests(directory, Keyword.put(config, :test_paths, tests)),
+      test: Aiex.Project.tests(directory, Keyword.put(config, :test_paths, tests)),
       source_directory: sources,
       test_directory: tests
     ]

@@ -69,7 +69,7 @@ defmodule Aiex.SettingFiles do
   defp of_project?({_kind, path}) do
     places = [
       System.user_home(),
-      Mix.Utils.mix_home(),
+      Aiex.PrivateApi.mix_home(),
       Mix.Project.build_path(),
       Mix.Project.deps_path()
     ]

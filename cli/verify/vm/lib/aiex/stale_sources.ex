@@ -6,17 +6,22 @@ defmodule Aiex.StaleSources do
   same size and was changed within a second, or that got an older time.
   """
 
+  alias Aiex.{PrivateApi, Project}
+
   @doc """
   Has Mix compile the stale sources again. Returns the options that `mix compile` needs as well.
   """
   @spec mark() :: [String.t()]
   def mark do
     {file, since, settings} = last_check()
-    for {app, root} <- applications(), do: mark(app, root, since)
+    for {app, root} <- Project.local_applications(), do: mark(app, root, since)
     {digest, modified} = settings()
     File.mkdir_p!(Path.dirname(file))
     File.write!(file, :erlang.term_to_binary(digest))
-    if settings not in [nil, digest] and modified <= since, do: ["--force"], else: []
+
+    # Without the manifest we cannot name single sources, so all have to be compiled.
+    missed_settings? = settings not in [nil, digest] and modified <= since
+    if missed_settings? or not PrivateApi.knows_manifest?(), do: ["--force"], else: []
   end
 
   @doc """
@@ -26,9 +31,7 @@ defmodule Aiex.StaleSources do
   def mark_local_dependencies do
     {_file, since, _settings} = last_check()
 
-    for %{scm: Mix.SCM.Path, app: app, opts: opts} <- Mix.Dep.cached(),
-        !opts[:from_umbrella],
-        do: mark(app, opts[:dest], since)
+    for {app, root} <- Project.path_dependencies(), do: mark(app, root, since)
   end
 
   @doc "Returns the sources whose text or external resources are not what Mix has compiled."
@@ -41,7 +44,7 @@ defmodule Aiex.StaleSources do
   defp last_check do
     file = Path.join(Mix.Project.build_path(), "aiex.checked.#{Mix.Project.config()[:app]}")
 
-    case Aiex.Manifest.read(file) do
+    case Aiex.TermFile.read(file) do
       {:ok, settings} -> {file, File.stat!(file, time: :posix).ctime, settings}
       {:error, _} -> {file, 0, nil}
     end
@@ -54,9 +57,8 @@ defmodule Aiex.StaleSources do
   @spec keeping_deleted(fun()) :: term()
   def keeping_deleted(compile) do
     deleted =
-      for {app, root} <- applications(),
-          {:ok, manifest} <- [Aiex.Manifest.read(manifest(app))],
-          %{external: [_ | _], path: path} <- Aiex.Manifest.sources(manifest),
+      for {app, root} <- Project.local_applications(),
+          %{external: [_ | _], path: path} <- Project.sources(app),
           path = Path.expand(path, root),
           not File.exists?(path),
           do: path
@@ -74,12 +76,11 @@ defmodule Aiex.StaleSources do
   @spec check_local_dependencies() :: :ok | :outdated
   def check_local_dependencies do
     now =
-      for %{scm: Mix.SCM.Path, opts: opts} <- Mix.Dep.cached(),
-          !opts[:from_umbrella],
+      for {_app, root} <- Project.path_dependencies(),
           # Aiex itself watches the dependencies in `deps`.
-          Path.dirname(opts[:dest]) != Mix.Project.deps_path(),
+          not Project.in_deps?(root),
           pattern <- ["mix.exs", "{lib,src}/**/*.*"],
-          file <- Path.wildcard(Path.join(opts[:dest], pattern)),
+          file <- Path.wildcard(Path.join(root, pattern)),
           do: {file, File.read(file) |> :erlang.phash2()}
 
     if Process.put(__MODULE__, now) in [nil, now], do: :ok, else: :outdated
@@ -92,44 +93,29 @@ defmodule Aiex.StaleSources do
   @spec await_next_second() :: term()
   def await_next_second do
     now = System.os_time(:millisecond)
-    recent? = fn {app, _root} -> Mix.Utils.last_modified(manifest(app)) >= div(now - 20, 1000) end
+    recent? = fn {app, _root} -> last_modified(Project.manifest(app)) >= div(now - 20, 1000) end
 
-    if Mix.Project.umbrella?() and Enum.any?(applications(), recent?),
+    if Mix.Project.umbrella?() and Enum.any?(Project.local_applications(), recent?),
       do: Process.sleep(1020 - rem(now, 1000))
   end
 
-  @doc """
-  Returns the project's applications and its dependencies by path, each with its directory.
-  """
-  @spec applications() :: [{atom(), Path.t()}]
-  def applications do
-    local =
-      for %{scm: Mix.SCM.Path, app: app, opts: opts} <- Mix.Dep.cached(), do: {app, opts[:dest]}
+  defp mark(app, root, since) do
+    unless File.exists?(Project.manifest(app)), do: remove_modules(app)
 
-    if Mix.Project.umbrella?(),
-      do: local,
-      else: [{Mix.Project.config()[:app], File.cwd!()} | local]
+    stale = for source <- Project.sources(app), stale?(source, root, since), do: source.path
+    PrivateApi.invalidate_sources(Project.manifest(app), stale)
   end
 
-  defp manifest(app),
-    do: Aiex.Manifest.path(Path.join([Mix.Project.build_path(), "lib", "#{app}"]))
-
-  defp mark(app, root, since) do
-    path = manifest(app)
-    unless File.exists?(path), do: remove_modules(app)
-
-    with {:ok, manifest} <- Aiex.Manifest.read(path),
-         [_ | _] = stale <-
-           for(it <- Aiex.Manifest.sources(manifest), stale?(it, root, since), do: it.path) do
-      %{mtime: compiled} = File.stat!(path, time: :posix)
-      File.write!(path, :erlang.term_to_binary(Aiex.Manifest.invalidate(manifest, stale)))
-      File.touch!(path, compiled)
+  defp last_modified(path) do
+    case File.stat(path, time: :posix) do
+      {:ok, %{mtime: seconds}} -> seconds
+      {:error, _reason} -> 0
     end
   end
 
   # Without a manifest, as after a compile by another Elixir, Mix would compile against the old modules, and keep deleted ones.
   defp remove_modules(app) do
-    ebin = Path.join([Mix.Project.build_path(), "lib", "#{app}", "ebin"])
+    ebin = Path.join(Project.build(app), "ebin")
 
     # A link would lead into the sources of a dependency.
     with {:ok, %{type: :directory}} <- File.lstat(ebin),
@@ -181,6 +167,6 @@ defmodule Aiex.StaleSources do
           do: path
 
     {(files ++ read) |> Enum.map(&File.read/1) |> :erlang.phash2(),
-     files |> Enum.map(&Mix.Utils.last_modified/1) |> Enum.max()}
+     files |> Enum.map(&last_modified/1) |> Enum.max()}
   end
 end

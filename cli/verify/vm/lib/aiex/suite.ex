@@ -6,7 +6,7 @@ defmodule Aiex.Suite do
   `suite_request.rs` describes the request, and `suite_report.rs` the results.
   """
 
-  alias Aiex.{Hooks, KeptTests, Recorder, SuiteFiles, TestRun}
+  alias Aiex.{KeptTests, PrivateApi, Recorder, SuiteFiles, TestRun}
 
   # A hook for the end of the VM may add another one.
   @exit_rounds_max 10
@@ -14,7 +14,7 @@ defmodule Aiex.Suite do
   def run(fields, results) do
     request = read(fields, results)
     Process.put(:seeds, Enum.map(request.seeds, &String.to_integer/1))
-    if Hooks.available?(), do: hooked(request), else: plain(request)
+    if Aiex.Project.why_plain(), do: Aiex.PlainRun.run(request), else: hooked(request)
   end
 
   defp read(fields, results) do
@@ -38,31 +38,17 @@ defmodule Aiex.Suite do
     }
   end
 
-  # For an Elixir whose private functions are not the known ones.
-  defp plain(request) do
-    status = TestRun.run(request.arguments, request.results)
-    hooks = :elixir_config.get_and_put(:at_exit, [])
-    lines = for file <- request.files, do: ["ran\t0\t", Path.relative_to_cwd(file), ?\n]
-    # this run stops at the first application with a failure
-    whole? = status == :ok or (status == :tests_failed and not Mix.Project.umbrella?())
-    if whole?, do: File.write!(Path.join(request.results, "files"), lines)
-
-    if status == :ok and TestRun.in_process(fn -> exit_code(hooks, 0, 1) end) != 0,
-      do: :failed,
-      else: status
-  end
-
   defp hooked(request) do
-    Hooks.install()
+    PrivateApi.hook_tests(__MODULE__)
     TestRun.prepare(request.results)
     if request.partition, do: System.put_env("MIX_TEST_PARTITION", request.partition)
     SuiteFiles.new(request)
     if request.token, do: Recorder.start(request)
     # so that a run which is killed at its time limit keeps the files that have finished
     {:ok, timer} = :timer.apply_after(request.report_after_ms, __MODULE__, :report, [:late])
-    earlier_hooks = :elixir_config.get_and_put(:at_exit, [])
+    earlier_hooks = PrivateApi.swap_exit_hooks([])
     status = TestRun.in_process(fn -> mix_test(request.arguments) end)
-    :elixir_config.put(:at_exit, earlier_hooks)
+    PrivateApi.swap_exit_hooks(earlier_hooks)
     :timer.cancel(timer)
     report(status)
     Recorder.stop()
@@ -82,7 +68,7 @@ defmodule Aiex.Suite do
   defp mix_test(arguments) do
     Recorder.mix_runs_here()
     Mix.Task.run("test", arguments)
-    code = exit_code(:elixir_config.get_and_put(:at_exit, []), 0, @exit_rounds_max)
+    code = exit_code(PrivateApi.swap_exit_hooks([]), 0, @exit_rounds_max)
 
     cond do
       SuiteFiles.noted?(:failures) -> :tests_failed
@@ -104,12 +90,12 @@ defmodule Aiex.Suite do
         end
       end)
 
-    exit_code(:elixir_config.get_and_put(:at_exit, []), code, rounds - 1)
+    exit_code(PrivateApi.swap_exit_hooks([]), code, rounds - 1)
   end
 
   # Called by Mix after `test_helper.exs`; in an umbrella, once for each application.
   def require_and_run(matched, paths, compiler, options) do
-    run = &Hooks.original(Mix.Compilers.Test).require_and_run(&1, paths, compiler, options)
+    run = &PrivateApi.continue(:require_and_run, [&1, paths, compiler, options])
 
     case SuiteFiles.request() do
       nil -> run.(matched)
@@ -183,7 +169,7 @@ defmodule Aiex.Suite do
       Recorder.begin_module(SuiteFiles.file_of(module.name), SuiteFiles.async?(module))
     end
 
-    Hooks.original(ExUnit.EventManager).module_started(manager, module)
+    PrivateApi.continue(:module_started, [manager, module])
   end
 
   def module_finished(manager, module) do
@@ -192,6 +178,6 @@ defmodule Aiex.Suite do
       SuiteFiles.module_finished(module, System.monotonic_time(:millisecond) - began)
     end
 
-    Hooks.original(ExUnit.EventManager).module_finished(manager, module)
+    PrivateApi.continue(:module_finished, [manager, module])
   end
 end

@@ -187,9 +187,7 @@ defmodule Aiex.SuiteFiles do
 
   defp handle(_event, _env, _loading), do: :ok
 
-  defp config(module),
-    do:
-      if(function_exported?(module, :__ex_unit__, 1), do: module.__ex_unit__(:config), else: %{})
+  defp config(module), do: Aiex.PrivateApi.test_module_options(module) || %{}
 
   defp now, do: System.monotonic_time(:millisecond)
   defp put(key, value), do: :ets.insert(__MODULE__, {key, value})

@@ -9,7 +9,7 @@ defmodule Aiex.TestDatabase do
   is why such a database may be used and dropped without asking who made it.
   """
 
-  @compile {:no_warn_undefined, Ecto.Migrator}
+  @compile {:no_warn_undefined, [Ecto.Adapters.Postgres, Ecto.Migrator]}
 
   @ports %{Ecto.Adapters.Postgres => 5432, Ecto.Adapters.MyXQL => 3306, Ecto.Adapters.Tds => 1433}
   # PostgreSQL cuts names at 63 bytes.
@@ -27,14 +27,16 @@ defmodule Aiex.TestDatabase do
         prepare(task, aliases)
       end
 
-      Mix.ProjectStack.merge_config(aliases: Keyword.put(aliases, :"app.config", [configure]))
+      Aiex.PrivateApi.merge_project_config(
+        aliases: Keyword.put(aliases, :"app.config", [configure])
+      )
     end
   end
 
   @doc "Returns every repo that has a configuration, with its application."
   @spec repos() :: [{atom(), module()}]
   def repos do
-    for [app, repo, [{_, _} | _]] <- :ets.match(:ac_tab, {{:env, :"$1", :"$2"}, :"$3"}),
+    for {{app, repo}, [{_, _} | _]} <- Aiex.PrivateApi.application_settings(),
         is_atom(repo) and match?("Elixir." <> _, Atom.to_string(repo)),
         Code.ensure_loaded?(repo) and function_exported?(repo, :__adapter__, 0),
         do: {app, repo}
@@ -57,7 +59,7 @@ defmodule Aiex.TestDatabase do
     names = for {_app, repo} <- repos, into: %{}, do: {repo, repo.config()[:database]}
     if own, do: for({app, repo} <- repos, do: rename(app, repo, own))
 
-    if repos != [] and Mix.TasksServer.run({:aiex, __MODULE__, nil}) do
+    if repos != [] and Aiex.PrivateApi.first_time?(__MODULE__) do
       {answering, silent} = Enum.split_with(repos, fn {_app, repo} -> answers?(repo) end)
       managed = for {app, repo} <- answering, managed?({app, repo}), do: repo
       on_server? = fn {_app, repo} -> address(repo.__adapter__(), repo.config()) end
@@ -93,7 +95,7 @@ defmodule Aiex.TestDatabase do
 
     unless String.starts_with?(task, "ecto.") do
       outdated = drop_if_outdated(repo)
-      all = [aliases | for({_root, config} <- Aiex.Layout.projects(), do: config[:aliases] || [])]
+      all = [aliases | for({_root, config} <- Aiex.Project.members(), do: config[:aliases] || [])]
 
       cond do
         not Enum.any?(all, &creates?(&1, "test", [])) -> create(repo, original)
@@ -230,7 +232,7 @@ defmodule Aiex.TestDatabase do
     now = migrations(repo)
 
     outdated =
-      case Aiex.Manifest.read(file) do
+      case Aiex.TermFile.read(file) do
         {:ok, applied} -> for {name, digest} <- applied, now[name] != digest, do: name
         _ -> []
       end

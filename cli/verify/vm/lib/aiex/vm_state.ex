@@ -84,12 +84,7 @@ defmodule Aiex.VmState do
       variables: System.get_env(),
       terms:
         for({key, _} = term <- :persistent_term.get(), not of_runtime?(key), into: %{}, do: term),
-      settings:
-        for(
-          [app, key, value] <- :ets.match(:ac_tab, {{:env, :"$1", :"$2"}, :"$3"}),
-          into: %{},
-          do: {{app, key}, value}
-        ),
+      settings: Aiex.PrivateApi.application_settings(),
       directory: File.cwd!(),
       shell: Mix.shell()
     }
@@ -116,6 +111,7 @@ defmodule Aiex.VmState do
 
   @doc "Returns true for the key of a persistent term that Erlang or Elixir keeps for itself."
   @spec of_runtime?(term()) :: boolean()
+  def of_runtime?(Aiex.PrivateApi), do: true
   def of_runtime?(key) when is_tuple(key) and tuple_size(key) > 0, do: of_runtime?(elem(key, 0))
 
   # Remembered: finding a module's application copies the lists of all modules.

@@ -13,11 +13,7 @@ defmodule Mix.Tasks.Aiex.Check do
           names == ["--all"] or name in names,
           do: {String.to_atom(name), beam}
 
-    old? = Version.match?(System.version(), "< 1.15.0")
-    modules = if old?, do: Enum.map(named, &elem(&1, 0)), else: named
-    options = [each_cycle: fn -> {:runtime, modules, []} end, return_diagnostics: true]
-
-    case Kernel.ParallelCompiler.compile_to_path([], "", options) do
+    case Aiex.PrivateApi.check_calls(named) do
       {:ok, _modules, %{runtime_warnings: found}} -> {:ok, found}
       {:ok, _modules, found} when is_list(found) -> {:ok, Enum.map(found, &diagnostic/1)}
       _error -> :error
