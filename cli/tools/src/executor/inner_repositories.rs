@@ -14,6 +14,7 @@ use aiex_verify::obstacles::HostMachine as _;
 use super::{
     Executor,
     built_directories::{BuiltDirectories, DIRECTORIES_MAX},
+    commands::is_in_tmp_dir,
 };
 use crate::git_setup::GitSetup;
 
@@ -92,7 +93,9 @@ impl InnerRepositories {
             let is_built = shown
                 .iter()
                 .any(|name| BUILT.iter().any(|built| name == *built));
-            let was_writable = is_built || has_fetched && shown.starts_with("deps");
+            let was_writable = is_built
+                || is_in_tmp_dir(&self.top, &git)
+                || has_fetched && shown.starts_with("deps");
             let is_written = match before.stamps.get(&git) {
                 None => (has_built || !is_built) && may_have_written(shown),
                 Some(then) if *then == stamps => false,

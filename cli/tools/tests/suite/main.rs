@@ -25,4 +25,5 @@ mod session_base;
 mod subfolder;
 mod test_changes;
 mod test_map;
+mod tmp_dir;
 mod verification;

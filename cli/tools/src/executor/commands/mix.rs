@@ -26,7 +26,10 @@ use aiex_verify::{
     suite_request::SuiteRequest,
 };
 
-use super::{super::Executor, exchange::Exchange, project_copy::Copy, sandbox_job_builder::Start};
+use super::{
+    super::Executor, exchange::Exchange, private_tmp::PrivateTmp, project_copy::Copy,
+    sandbox_job_builder::Start,
+};
 use crate::{
     access_log::AccessLog,
     error::{Error, Result},
@@ -135,6 +138,17 @@ impl Executor {
             Some(copy) => self.ask_in_copy(request, copy, &line),
         };
         let answer = answer.inspect_err(|error| trail.refused("execute", &line, error))?;
+
+        // This repeats a run at most once in the life of a project.
+        let has_failed_tests =
+            matches!(request.verb, Verb::Test | Verb::Suite) && answer.status != VmStatus::Ok;
+        if has_failed_tests
+            && (PrivateTmp { tools: self }).give_up_after(&answer.finished.combined())
+        {
+            self.end_vms();
+            return self.run_mix_as_of(moment, request, copy, trail);
+        }
+
         let bytes = answer.finished.stdout.len() as u64;
         trail.allowed_with("execute", &line, self.tier_note(), bytes);
         trail.extend(&answer.finished.accesses);
@@ -282,6 +296,12 @@ impl Executor {
         job.arguments = ["-S", "mix", "aiex.serve", &exchange.shown(), &mark]
             .map(str::to_owned)
             .into();
+        let tmp = PrivateTmp { tools: self }.mounts(
+            &job,
+            request.project,
+            Path::new(&exchange.shown()),
+        )?;
+        job.mounts.extend(tmp);
         self.load_scripts(&mut job, &exchange)?;
         let elixir = std::mem::replace(&mut job.program, "/bin/sh".into());
         let first = [

@@ -458,6 +458,13 @@ impl Executor {
             }
         }
 
+        self.fill_copy(&copy, overlay)?;
+        Ok(copy)
+    }
+
+    /// Copies the project's files, with those of `overlay` in their place.
+    fn fill_copy(&self, copy: &Copy, overlay: &Overlay) -> Result<()> {
+        let failed = |error| Error::io("copying the project", error);
         let root = self.workspace.project();
         let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(LEFT_OUT))?;
         if found.truncated || found.files.len() > COPY_FILES_MAX {
@@ -502,8 +509,7 @@ impl Executor {
             }
         }
         copy.add_older_dependencies()?;
-        copy.complete(root, &found.links, overlay)?;
-        Ok(copy)
+        copy.complete(root, &found.links, overlay)
     }
 }
 

@@ -7,10 +7,14 @@ use std::{
 };
 
 use aiex_project::{WalkFilter, WorkspacePath, mixfile, walk};
+use aiex_project_files::Directory;
 use aiex_sandbox::{Access, Job, Mount, Tier};
 use aiex_verify::obstacles::{GrantStanding, HostMachine};
 
-use super::super::{Executor, create_private};
+use super::{
+    super::{Executor, create_private},
+    is_in_tmp_dir,
+};
 use crate::{
     Grant,
     error::{Error, Result},
@@ -55,12 +59,14 @@ impl Executor {
         }
         if self.sandbox().can_cover_mounts() {
             let found = walk(root, &WorkspacePath::root(), WalkFilter::AllBut(UNSEARCHED))?;
-            mounts.extend(
-                found
-                    .protected
-                    .iter()
-                    .map(|path| Mount::same(root.location().join(path.as_str()), Access::Read)),
-            );
+            let protected = found
+                .protected
+                .iter()
+                .map(|path| root.location().join(path.as_str()));
+
+            // ExUnit has to remove what a test has made in its `tmp_dir`, whatever its name is.
+            let lasting = protected.filter(|place| !is_in_tmp_dir(root.location(), place));
+            mounts.extend(lasting.map(|place| Mount::same(place, Access::Read)));
         }
         if may_write && !self.sandbox().tier().can_write_top() && self.ignores_tmp() {
             // ExUnit's `:tmp_dir`; a command cannot make a folder at the top there
@@ -75,13 +81,8 @@ impl Executor {
     }
 
     fn ignores_tmp(&self) -> bool {
-        let root = self.workspace.project();
-        let ignored = root.read_text(&WorkspacePath::root().child(".gitignore"));
-        ignored.is_ok_and(|it| {
-            it.content
-                .lines()
-                .any(|line| line.trim().trim_matches('/') == "tmp")
-        })
+        let root = &self.config.project_root;
+        root.join("mix.exs").exists() && Directory::top(root).enter("tmp".as_ref()).is_none()
     }
 
     /// A job with the given mounts besides the toolchain, the build directory, the Mix home and what may be read outside.
