@@ -73,7 +73,7 @@ check: ## all formatters, linters and type checkers, and that every test is run;
 	@tests/suite check
 	cargo fmt --all --check
 	shellcheck $$(grep -ls '^#!.*sh$$' packaging/* tests/{kubernetes,coverage,installers}/*) tests/{setup,suite,vm,timed,platforms,installed_programs} \
-		cli/tools/src/executor/commands/*.sh packaging/ci/{comment,follow-up} tests/console/with_clock node/console/assets/renew .ci/run
+		cli/project/src/git/scripts/*.sh cli/tools/src/executor/commands/*.sh packaging/ci/{comment,follow-up} tests/console/with_clock node/console/assets/renew .ci/run
 	cd node/console/assets/vendor && sha256sum --quiet --check SHA256SUMS
 	$(AIEX_CACHE)/browser/node_modules/.bin/oxlint --deny-warnings node/console/assets/console.js tests/console tests/security/judges/identity/webhook.mjs tests/session/editors/hosted.mjs
 	$(AIEX_CACHE)/browser/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --target esnext node/console/assets/console.js

@@ -10,10 +10,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use aiex_project::git::GitTips;
 use aiex_project::{digest::parts_hash, listing::names};
 use serde::{Deserialize, Serialize};
 
-use crate::{git_quarantine::hash, git_tips::GitTips};
+use crate::git_quarantine::hash;
 
 const DIRECTORY: &str = "git-steps";
 /// Written last, so it says that the step is whole.

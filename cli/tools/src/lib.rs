@@ -14,20 +14,15 @@ mod egress;
 mod error;
 mod executor;
 mod fake_environment;
-mod git_directory;
-mod git_events;
 mod git_quarantine;
-mod git_query;
 mod git_setup;
 mod git_steps;
-mod git_tips;
 pub mod images;
 mod ledger;
 mod policy;
 mod search;
 mod test_report;
 mod toolchain;
-mod unmerged_commits;
 
 pub use aiex_checkpoints::BaseTree;
 use aiex_tool_calls::git_words;
@@ -39,6 +34,7 @@ pub use aiex_contract::{
 pub use aiex_project::{
     Cancellation, OutsideDirectory, PATH_BYTES_MAX, ProjectError, Root, SCRATCH, TEXT_BYTES_MAX,
     TextFile, TreeWatch, WorkspacePath,
+    git::{CommitBase, UnmergedCommits, main_checkout, other_worktrees},
 };
 pub use aiex_sandbox::{
     self as sandbox, CommandLimits, Grant, output_sanitizing::OUTPUT_BYTES_MAX,
@@ -57,6 +53,4 @@ pub use executor::{
     HookAnswer, HookEvent, HookReport, PreparedCall, ProjectGit, ServerLaunch, may_hold_secrets,
     planned_changes, shell_line,
 };
-pub use git_directory::{main_checkout, other_worktrees};
 pub use policy::{Attendance, Policy, SharedRepository};
-pub use unmerged_commits::UnmergedCommits;

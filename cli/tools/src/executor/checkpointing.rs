@@ -229,7 +229,7 @@ impl CheckpointedCall<'_> {
 
     fn of_command(&self, run: impl FnOnce() -> ToolOutcome) -> CheckpointedOutcome {
         let watch = if self.may_write_git() {
-            self.tools.git().watch()
+            self.tools.git().watch(None)
         } else {
             Ok(None)
         };

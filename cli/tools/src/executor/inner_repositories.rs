@@ -125,7 +125,7 @@ impl InnerRepositories {
 
     fn programs_of(&self, git: &Path) -> Option<String> {
         let root = &self.top;
-        let directories = crate::git_directory::git_directories(git.parent()?, None);
+        let directories = aiex_project::git::git_directories(git.parent()?, None);
         // a worktree or a submodule that the person has added meanwhile
         if !git.is_dir()
             && git != root.join(".git")

@@ -4,6 +4,7 @@
 
 use aiex_contract::{ExtraAccess, Need, PlannedCommit, PlannedEffect};
 use aiex_project::ProjectError;
+use aiex_project::git::query as git_query;
 use aiex_sandbox::{Access, Finished, Job, Mount, output_sanitizing::clip};
 use aiex_tool_calls::{Commit, RunCommand};
 
@@ -19,7 +20,6 @@ use crate::{
     Attendance, ToolOutcome,
     access_log::AccessLog,
     error::{Error, Result},
-    git_query,
     git_setup::GitSetup,
     ledger::{CallKey, Intent},
 };

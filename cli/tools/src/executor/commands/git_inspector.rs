@@ -1,19 +1,15 @@
 //! Asks Git about the repository's state, also after the call has been cancelled. It only reads.
 
-use std::{collections::BTreeSet, fs, path::Path};
+use std::{fs, path::Path};
 
+use aiex_project::{ScratchDirectory, git::ScriptRunner};
 use aiex_sandbox::{Access, Job, Mount, Sandbox};
 
 use super::{
     exchange::Exchange,
     read_git::{ProjectGit, output_of},
 };
-use crate::{
-    error::{Error, Result},
-    git_tips::GitTips,
-};
-
-const TIPS: &str = include_str!("git_tips.sh");
+use crate::error::{Error, Result};
 
 #[derive(Clone)]
 pub(super) struct GitInspector {
@@ -30,23 +26,15 @@ impl ProjectGit<'_> {
     }
 }
 
+impl ScriptRunner for GitInspector {
+    type Error = Error;
+
+    fn run_script(&self, script: &str, arguments: Vec<String>) -> Result<ScratchDirectory> {
+        Ok(self.run(script, [], arguments)?.into_directory())
+    }
+}
+
 impl GitInspector {
-    pub(super) fn tips(&self) -> Result<GitTips> {
-        let answer = self.run(TIPS, [], [])?;
-        Ok(GitTips::parse(&answer.text("tips").unwrap_or_default()))
-    }
-
-    /// Returns the tips, and the files with uncommitted changes by their paths from the repository's top.
-    pub(super) fn tips_and_dirty_files(&self) -> Result<(GitTips, BTreeSet<String>)> {
-        let answer = self.run(TIPS, [], ["dirty".to_owned()])?;
-        let tips = GitTips::parse(&answer.text("tips").unwrap_or_default());
-
-        // Each entry begins with two letters for its status and a blank.
-        let entries = answer.names("dirty");
-        let files = entries.iter().filter_map(|entry| entry.get(3..));
-        Ok((tips, files.map(str::to_owned).collect()))
-    }
-
     /// Runs a script whose first argument is a new directory with the `inputs` in it, and returns that directory.
     pub(super) fn run(
         &self,

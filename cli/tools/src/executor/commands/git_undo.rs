@@ -7,6 +7,7 @@ use crate::{
     error::{Error, Result},
     git_steps::{GitStep, is_incidental},
 };
+use aiex_project::git::GitTips;
 
 /// Counts the new commits, first all of them and then those that no remote has.
 const COUNT_COMMITS: &str = r#"set -eu
@@ -49,7 +50,7 @@ impl ProjectGit<'_> {
         let git = self.inspector()?;
 
         // Going back through the steps, each must have left things as the next one found them.
-        let mut tips = &git.tips()?;
+        let mut tips = &GitTips::read(&git)?;
         let mut versions = BTreeMap::new();
         for step in steps.iter().rev() {
             if !step.after.has_checkout_of(tips) {

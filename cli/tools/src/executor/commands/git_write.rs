@@ -6,6 +6,7 @@ use std::{
 };
 
 use aiex_contract::Need;
+use aiex_project::git::query as git_query;
 use aiex_project::{Lock, WalkFilter, WorkspacePath, walk};
 use aiex_sandbox::{Access, Job, Mount};
 use aiex_tool_calls::RunCommand;
@@ -19,7 +20,6 @@ use super::{
 use crate::{
     error::{Error, Result},
     git_quarantine::GitQuarantine,
-    git_query,
     git_setup::GitSetup,
     git_words::{self, GitUse, has, makes_commits},
 };

@@ -7,6 +7,7 @@ use std::{fs, path::PathBuf};
 use aiex_checkpoints::{
     BaseTree, Checkpoints, Evidence, Overlay, Retention, TakeBackScope, WorkStep,
 };
+use aiex_project::git::GitState;
 use aiex_project::{
     Lock,
     clock::{today_ms, unique_name},
@@ -17,7 +18,7 @@ use aiex_verify::inputs::tree_hash;
 use serde::{Deserialize, Serialize};
 
 use super::{super::Executor, sibling_work::SiblingsAtStart};
-use crate::{Error, Result, git_events::GitState};
+use crate::{Error, Result};
 
 /// Apart from the person's checkpoints, where `undo` would meet these steps.
 const STORE: &str = "guest-checkpoints";
@@ -169,14 +170,14 @@ impl GuestWork<'_> {
     }
 
     fn git_state(&self, began_unix_s: Option<i64>) -> Option<GitState> {
-        let watch = self.tools.git().watch_since(began_unix_s).ok()??;
+        let watch = self.tools.git().watch(began_unix_s).ok()??;
         Some(watch.before)
     }
 
     fn close_step(&mut self) -> Result<()> {
         let mut report = None;
         let earlier = self.record.git.take();
-        if let Ok(Some(mut watch)) = self.tools.git().watch() {
+        if let Ok(Some(mut watch)) = self.tools.git().watch(None) {
             let mut present = std::mem::take(&mut watch.before);
             if let Some(earlier) = earlier {
                 // without a report, what Git brought counts as the work

@@ -2,15 +2,13 @@
 
 use std::{fs, path::PathBuf};
 
+use aiex_project::git::query as git_query;
 use aiex_project::{WalkFilter, WorkspacePath, walk};
 use aiex_project_files::InstalledGit;
 use aiex_sandbox::{Access, Job, Mount, Tier};
 
 use super::read_git::ProjectGit;
-use crate::{
-    error::{Error, Result},
-    git_query,
-};
+use crate::error::{Error, Result};
 
 impl ProjectGit<'_> {
     pub(super) fn with_ignore_rules(&self, mut job: Job) -> Result<Job> {

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use aiex_contract::ExtraAccess;
+use aiex_project::git::query as git_query;
 use aiex_project::{Root, SCRATCH, WalkFilter, WorkspacePath, walk};
 use aiex_tool_calls::{RunCommand, edit::unified_diff, is_filter, starts_others};
 
 use super::super::Executor;
 use crate::{
-    git_query,
     git_setup::GitSetup,
     git_words::{self, GitUse, has},
 };

@@ -2,17 +2,14 @@
 
 use std::{path::Path, time::Duration};
 
+use aiex_project::git::query::{self as git_query, COMMITS_MAX, FIND_ODD_FILTERS, LIST_FILTERS};
 use aiex_project::{ProjectError, WorkspacePath};
 use aiex_sandbox::{Access, Finished, Job, Mount};
 use aiex_tool_calls::{GitQuery, ReadGit};
 use aiex_verify::obstacles::HostMachine as _;
 
 use super::{super::Executor, exchange::Exchange, sandbox_job_builder::Start};
-use crate::{
-    access_log::AccessLog,
-    error::Result,
-    git_query::{self, COMMITS_MAX, FIND_ODD_FILTERS, LIST_FILTERS},
-};
+use crate::{access_log::AccessLog, error::Result};
 
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 const EXIT_NO_KEY: i32 = 1;

@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use aiex_project::git::git_directories;
 use aiex_project::{WalkFilter, WorkspacePath, mixfile, walk};
 use aiex_project_files::Directory;
 use aiex_sandbox::{Access, Job, Mount, Tier};
@@ -18,7 +19,6 @@ use super::{
 use crate::{
     Grant,
     error::{Error, Result},
-    git_directory::git_directories,
     toolchain::SearchPath,
 };
 

@@ -10,6 +10,7 @@ use std::{
 };
 
 use aiex_checkpoints::Overlay;
+use aiex_project::git::GitTips;
 
 use super::{
     super::{session_record::SessionRecord, unasked_run::Objection},
@@ -20,7 +21,6 @@ use super::{
 use crate::{
     error::{Error, Result},
     git_steps::GitStep,
-    git_tips::GitTips,
 };
 
 const LOSSES: &str = include_str!("git_losses.sh");
@@ -38,7 +38,7 @@ impl ProjectGit<'_> {
     /// `common` is Git's directory with the objects and references.
     pub(super) fn begin_unasked(&self, call_id: &str, common: &Path) -> Result<UnaskedGit> {
         let git = self.inspector()?;
-        let (tips, dirty_files) = git.tips_and_dirty_files()?;
+        let (tips, dirty_files) = GitTips::with_dirty_files(&git)?;
         let step = GitStep::begin(&self.tools.config.state_dir, call_id, common, tips);
 
         Ok(UnaskedGit {
@@ -62,7 +62,7 @@ impl UnaskedGit {
     /// Stores the step for undo.
     pub(super) fn finish(&mut self) -> Result<()> {
         // The files are recorded even if Git no longer answers, because that is when they must go back.
-        let tips = self.git.tips();
+        let tips = GitTips::read(&self.git);
         let known = tips
             .as_ref()
             .map_or_else(|_| GitTips::default(), Clone::clone);

@@ -4,26 +4,48 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-/// Digits of a commit's id that people are shown.
+use super::ScriptRunner;
+
+const SCRIPT: &str = include_str!("scripts/tips.sh");
+/// People are shown this many digits of a commit's id.
 const SHORT_ID_DIGITS: usize = 7;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct GitTips {
+pub struct GitTips {
     /// The object of each local reference, by its full name. `HEAD` is among them once it has a commit.
-    pub(crate) references: BTreeMap<String, String>,
+    pub references: BTreeMap<String, String>,
     /// The commits of the remote-tracking branches. An editor may fetch at any time, so nothing compares them.
-    pub(crate) remote_commits: BTreeSet<String>,
+    pub remote_commits: BTreeSet<String>,
     /// The full name of the branch that is checked out; empty when `HEAD` is detached.
-    pub(crate) branch: String,
+    pub branch: String,
     /// The commit and the description of each stash, the newest first.
-    pub(crate) stashes: Vec<(String, String)>,
+    pub stashes: Vec<(String, String)>,
     /// A hash of the paths and contents that are staged. It stays the same when Git only refreshes the index.
-    pub(crate) staged: String,
+    pub staged: String,
 }
 
 impl GitTips {
-    /// Reads the lines that `git_tips.sh` writes. Each has a kind, a value and perhaps a name.
-    pub(crate) fn parse(text: &str) -> Self {
+    /// Asks Git for the present tips.
+    pub fn read<R: ScriptRunner>(git: &R) -> Result<Self, R::Error> {
+        let results = git.run_script(SCRIPT, Vec::new())?;
+        Ok(Self::parse(&results.text("tips").unwrap_or_default()))
+    }
+
+    /// Also returns the files with uncommitted changes, by their paths from the repository's top.
+    pub fn with_dirty_files<R: ScriptRunner>(
+        git: &R,
+    ) -> Result<(Self, BTreeSet<String>), R::Error> {
+        let results = git.run_script(SCRIPT, vec!["dirty".to_owned()])?;
+        let tips = Self::parse(&results.text("tips").unwrap_or_default());
+
+        // Each entry begins with two letters for its status and a blank.
+        let entries = results.names("dirty");
+        let files = entries.iter().filter_map(|entry| entry.get(3..));
+        Ok((tips, files.map(str::to_owned).collect()))
+    }
+
+    /// Reads the lines that `tips.sh` writes. Each has a kind, a value and perhaps a name.
+    fn parse(text: &str) -> Self {
         let mut tips = Self::default();
 
         for line in text.lines() {
@@ -47,14 +69,14 @@ impl GitTips {
     }
 
     /// Says whether the same commit and branch are checked out, with the same content staged.
-    pub(crate) fn has_checkout_of(&self, other: &Self) -> bool {
+    pub fn has_checkout_of(&self, other: &Self) -> bool {
         self.references.get("HEAD") == other.references.get("HEAD")
             && self.branch == other.branch
             && self.staged == other.staged
     }
 
     /// Returns the names of the references that point elsewhere in `other`, or that only one of the two has.
-    pub(crate) fn changed_references<'t>(&'t self, other: &'t Self) -> BTreeSet<&'t String> {
+    pub fn changed_references<'t>(&'t self, other: &'t Self) -> BTreeSet<&'t String> {
         let names = self.references.keys().chain(other.references.keys());
         names
             .filter(|name| self.references.get(*name) != other.references.get(*name))
@@ -62,7 +84,7 @@ impl GitTips {
     }
 
     /// Describes for a person what changes when the repository goes from these tips back to `earlier` ones.
-    pub(crate) fn describe_way_back(&self, earlier: &Self) -> Vec<String> {
+    pub fn describe_way_back(&self, earlier: &Self) -> Vec<String> {
         let mut lines = Vec::new();
 
         for name in self.changed_references(earlier) {

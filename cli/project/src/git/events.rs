@@ -1,4 +1,4 @@
-//! What Git did between two of its states, as `executor/commands/git_state.sh` prints them. Runs nothing.
+//! Works out what Git did between two of its states, as `scripts/state.sh` prints them. Nothing here runs Git.
 
 mod commits;
 mod head_moves;
@@ -11,24 +11,25 @@ use serde::{Deserialize, Serialize};
 
 use head_moves::HeadMoves;
 
-/// In the place of a revision.
+/// This word and the next stand in the place of a revision.
 const INDEX: &str = "index";
 const EMPTY_TREE: &str = "empty";
 
-/// From and to.
+/// The revision that a patch leads from, and the one that it leads to.
 pub(crate) type Revisions = [String; 2];
 
+/// Where `HEAD`, the branches and the stashes are at one moment, and how `HEAD` got there.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct GitState {
+pub struct GitState {
     head: String,
-    /// `None` when `HEAD` is detached.
+    /// The branch that is checked out, or `None` when `HEAD` is detached.
     branch: Option<String>,
-    /// Of a merge, rebase or cherry-pick that has stopped: its kind and its commit.
+    /// The kind and the commit of a merge, rebase or cherry-pick that has stopped.
     pending: Option<(String, String)>,
     /// The base of a rebase that has stopped.
     onto: Option<String>,
-    /// The newest first, in both. The reflog may be off.
+    /// This list and the next have their newest entry first. This one is empty if the reflog is turned off.
     reflog: Vec<ReflogEntry>,
     stashes: Vec<ReflogEntry>,
     /// The commits of the local branches, the newest first.
@@ -46,7 +47,7 @@ struct ReflogEntry {
     commit: String,
     parents: Vec<String>,
     time: String,
-    /// What stands before the colon, such as `rebase (pick)`. Git does not translate it.
+    /// The words before the colon of the message, such as `rebase (pick)`. Git does not translate them.
     action: String,
 }
 
@@ -108,21 +109,21 @@ impl GitState {
     }
 
     /// Returns the commit that is checked out, or `empty` before the first one.
-    pub(crate) fn head(&self) -> &str {
+    pub fn head(&self) -> &str {
         &self.head
     }
 
     /// Makes this state a later one of the same work. A commit that the work has made since it began stays new, so it
     /// also counts when it arrives from another worktree later.
-    pub(crate) fn continue_from(&mut self, earlier: &Self) {
-        // A state of 0.5.0 has neither.
+    pub fn continue_from(&mut self, earlier: &Self) {
+        // A state that 0.5.0 has stored has neither the known commits nor the time.
         if earlier.began_unix_s > 0 {
             self.known.clone_from(&earlier.known);
             self.began_unix_s = earlier.began_unix_s;
         }
     }
 
-    /// Returns the arguments for `git_commits.sh`, or `None` when `HEAD` has not moved since `before`.
+    /// Returns the arguments for `commits.sh`, or `None` when `HEAD` has not moved since `before`.
     pub(crate) fn commits_to_describe(&self, before: &Self) -> Option<Vec<String>> {
         let stops = route::stops(before, self);
         if self.head == EMPTY_TREE || stops.iter().all(|stop| stop.commit == before.head) {
@@ -141,8 +142,10 @@ impl GitState {
         )
     }
 
-    /// Goes back to before this time, or to when the worktree was made. Gives `HEAD` then; `None` without a reflog.
-    pub(crate) fn rewind_to(&mut self, unix_s: i64) -> Option<&str> {
+    /// Turns this into the state before a time, or into the one in which the worktree was made if that is later.
+    ///
+    /// Returns the commit that was checked out then, or `None` if there is no reflog to tell.
+    pub fn rewind_to(&mut self, unix_s: i64) -> Option<&str> {
         let is_earlier = |entry: &ReflogEntry| entry.unix_s().is_some_and(|time| time < unix_s);
         let at = self
             .reflog
@@ -171,6 +174,8 @@ impl ReflogEntry {
     }
 }
 
+/// Returns the events that lead from one state to the other.
+///
 /// The stash has no place in `HEAD`'s reflog, so pushes are taken to come first, and pops last.
 pub(crate) fn between(before: &GitState, after: &GitState, commits: &Commits) -> GitChanges {
     let mut events = Vec::new();
@@ -185,6 +190,7 @@ pub(crate) fn between(before: &GitState, after: &GitState, commits: &Commits) ->
             events.push(event(GitAction::CheckedOut, [to, from], None));
         }
     }
+
     let moves = HeadMoves::between(before, after, commits);
     let has_ended = before.pending.is_some() && before.pending != after.pending;
     if has_ended
@@ -197,6 +203,8 @@ pub(crate) fn between(before: &GitState, after: &GitState, commits: &Commits) ->
     } else {
         events.extend(moves.events);
     }
+
+    // An operation that has stopped at a conflict has already written its files.
     if let Some((kind, commit)) = after
         .pending
         .as_ref()
@@ -213,6 +221,8 @@ pub(crate) fn between(before: &GitState, after: &GitState, commits: &Commits) ->
             Some([&after.head, side.unwrap_or(&after.head)]),
         ));
     }
+
+    // A stash that is gone was popped or dropped. One that is still there may have been applied.
     let pushed = after
         .stashes
         .iter()
@@ -239,7 +249,7 @@ pub(crate) fn between(before: &GitState, after: &GitState, commits: &Commits) ->
     }
 }
 
-/// Its untracked files are in a commit of their own.
+/// Returns the patches that a stash consists of. Its untracked files are in a commit of their own.
 fn parts(stash: &ReflogEntry) -> impl Iterator<Item = [&str; 2]> {
     let tracked = stash
         .parents

@@ -1,6 +1,6 @@
 #!/bin/sh
 # For each pair of trees, lists the files that differ and writes both of their versions. "index" and "empty" are trees, too.
-# usage: git_patches.sh SCRATCH [FROM TO]...
+# usage: patches.sh SCRATCH [FROM TO]...
 set -eu
 scratch=$1
 shift

@@ -1,4 +1,4 @@
-//! The commits around `HEAD`'s moves, as `executor/commands/git_commits.sh` prints them, and who made each.
+//! The commits around `HEAD`'s moves, as `executor/commands/commits.sh` prints them, and who made each.
 
 use std::collections::{BTreeMap, BTreeSet};
 

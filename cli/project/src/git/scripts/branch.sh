@@ -1,6 +1,6 @@
 #!/bin/sh
 # Finds where HEAD left the remote's shared branches, the branches that are not merged, and what HEAD's commits wrote.
-# usage: git_branch.sh SCRATCH VERSIONS_MAX
+# usage: branch.sh SCRATCH VERSIONS_MAX
 set -eu
 scratch=$1 versions_max=$2
 

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Describes the commits that HEAD has passed, and where they come from: see git_events/commits.rs.
-# usage: git_commits.sh SCRATCH PRESENT_HEAD [COMMIT]... [^KNOWN_COMMIT]...
+# Describes the commits that HEAD has passed, and where they come from: see events/commits.rs.
+# usage: commits.sh SCRATCH PRESENT_HEAD [COMMIT]... [^KNOWN_COMMIT]...
 set -eu
 scratch=$1 present=$2
 shift 2

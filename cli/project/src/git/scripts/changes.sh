@@ -1,6 +1,6 @@
 #!/bin/sh
 # Lists the files that differ from a base, and writes them as they were there.
-# usage: git_changes.sh SCRATCH DIRECTORY SUBMODULE parted|exact BASE PATHSPEC...
+# usage: changes.sh SCRATCH DIRECTORY SUBMODULE parted|exact BASE PATHSPEC...
 #
 # All paths are relative to DIRECTORY, or to its SUBMODULE if that is not empty. With `parted`, the base is the commit at
 # which HEAD parted from BASE.

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Writes where the references and stashes point, and a hash of what is staged. See git_tips.rs.
-# usage: git_tips.sh SCRATCH [dirty]     (with `dirty`, it also lists the files that have uncommitted changes)
+# Writes where the references and stashes point, and a hash of what is staged. See tips.rs.
+# usage: tips.sh SCRATCH [dirty]     (with `dirty`, it also lists the files that have uncommitted changes)
 set -eu
 scratch=$1
 

@@ -1,47 +1,46 @@
-//! Where Git keeps a project's history, for a `mix.exs` that takes its version from there.
+//! Finds the directories in which Git keeps a project's history, so that the sandbox can lend them.
 
 use std::{
     fs,
     path::{Path, PathBuf},
 };
 
-/// The `.git` at or above the project, and the directories that it leads to. The home directory's own does not count.
+/// Returns the `.git` at or above the project, and then the directories that it leads to. The work tree's own is last.
 ///
-/// Project code can make a `.git` file, so one that leads elsewhere counts only where Git has left the way back.
-pub(crate) fn git_directories(project: &Path, home: Option<&Path>) -> Vec<PathBuf> {
-    let is_home = |it: &&Path| home.is_some_and(|home| home.starts_with(it));
+/// A repository that holds the `home` directory does not count. The project's code can write a `.git` file, so a file
+/// that leads elsewhere counts only if Git has recorded the way back there.
+pub fn git_directories(project: &Path, home: Option<&Path>) -> Vec<PathBuf> {
+    let holds_home = |directory: &Path| home.is_some_and(|home| home.starts_with(directory));
+    let has_git = |directory: &&Path| {
+        let entry = directory.join(".git").symlink_metadata();
+        entry.is_ok_and(|entry| !entry.is_symlink())
+    };
+
     let mut tops = project
         .ancestors()
-        .filter(|it| *it == project || !is_home(it));
-    let Some(top) = tops.find(|it| {
-        it.join(".git")
-            .symlink_metadata()
-            .is_ok_and(|it| !it.is_symlink())
-    }) else {
+        .filter(|directory| *directory == project || !holds_home(directory));
+    let Some(top) = tops.find(has_git) else {
         return Vec::new();
     };
+
     let entry = top.join(".git");
-    let named = |directory: &Path, file: &Path, before: &str| {
-        let text = fs::read_to_string(file.is_file().then_some(file)?).ok()?;
-        let path = text
-            .lines()
-            .find_map(|line| line.trim().strip_prefix(before))?;
-        directory.join(path.trim()).canonicalize().ok()
-    };
     let mut found = vec![entry.clone()];
-    if let Some(own) = named(top, &entry, "gitdir:").filter(|it| !it.starts_with(top)) {
-        let is_worktree = named(&own, &own.join("gitdir"), "") == Some(entry);
-        let is_submodule = named(&own, &own.join("config"), "worktree =").as_deref() == Some(top);
-        if is_worktree || is_submodule {
-            found.extend(named(&own, &own.join("commondir"), ""));
-            found.push(own);
-        }
+    let Some(own) = named_path(top, ".git", "gitdir:").filter(|own| !own.starts_with(top)) else {
+        return found;
+    };
+
+    let is_worktree = named_path(&own, "gitdir", "") == Some(entry);
+    let is_submodule = named_path(&own, "config", "worktree =").as_deref() == Some(top);
+    if is_worktree || is_submodule {
+        found.extend(named_path(&own, "commondir", ""));
+        found.push(own);
     }
     found
 }
 
-/// The place of a worktree's project in the main checkout, or in the bare repository. `None` unless that repository
-/// lists the worktree: anybody can write a `.git` file.
+/// Returns the place of a worktree's project in the main checkout, or in the bare repository.
+///
+/// Returns `None` unless that repository lists the worktree, because anybody can write a `.git` file.
 pub fn main_checkout(project: &Path) -> Option<PathBuf> {
     let [entry, common, own] = <[_; 3]>::try_from(git_directories(project, None)).ok()?;
     let top = common
@@ -49,15 +48,17 @@ pub fn main_checkout(project: &Path) -> Option<PathBuf> {
         .filter(|_| common.ends_with(".git"))
         .unwrap_or(&common);
     let inner = project.strip_prefix(entry.parent()?).ok()?;
+
     (own.parent()? == common.join("worktrees")).then(|| top.iter().chain(inner).collect())
 }
 
-/// The same project in each other worktree that its repository lists.
+/// Returns the same project in each other worktree that its repository lists.
 pub fn other_worktrees(project: &Path) -> Vec<PathBuf> {
     let found = git_directories(project, None);
     let inner = found
         .first()
         .and_then(|entry| project.strip_prefix(entry.parent()?).ok());
+
     let listed = found
         .iter()
         .flat_map(|git| fs::read_dir(git.join("worktrees")))
@@ -74,6 +75,17 @@ pub fn other_worktrees(project: &Path) -> Vec<PathBuf> {
             .ok()
     });
     projects.filter(|other| other != project).collect()
+}
+
+/// Returns the real path that follows `key` in a line of one of the directory's files.
+fn named_path(directory: &Path, file: &str, key: &str) -> Option<PathBuf> {
+    let file = Some(directory.join(file)).filter(|file| file.is_file())?;
+    let text = fs::read_to_string(file).ok()?;
+
+    let path = text
+        .lines()
+        .find_map(|line| line.trim().strip_prefix(key))?;
+    directory.join(path.trim()).canonicalize().ok()
 }
 
 #[cfg(test)]
@@ -135,7 +147,7 @@ mod tests {
             ("fix", &["fix/.git", "main/.git", "main/.git/worktrees/fix"]),
             ("forged", &["forged/.git"]),
         ] {
-            let expected: Vec<PathBuf> = expected.iter().map(|it| home.join(it)).collect();
+            let expected: Vec<PathBuf> = expected.iter().map(|path| home.join(path)).collect();
             assert_eq!(git_directories(&home.join(project), Some(&home)), expected);
         }
     }

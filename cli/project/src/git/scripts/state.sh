@@ -1,7 +1,7 @@
 #!/bin/sh
-# Writes what tells, in a comparison, how Git has moved the working tree: see git_events.rs.
+# Writes what tells, in a comparison, how Git has moved the working tree: see events.rs.
 # With a time, the state counts only the commits from before that time as known.
-# usage: git_state.sh SCRATCH [START OF THE WORK]
+# usage: state.sh SCRATCH [START OF THE WORK]
 set -eu
 exec >"$1/state"
 commit() { git rev-parse --quiet --verify "$1^{commit}"; }

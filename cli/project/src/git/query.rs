@@ -3,21 +3,21 @@
 
 use aiex_tool_calls::GitQuery;
 
-/// Commits of one log.
-pub(crate) const COMMITS_MAX: usize = 50;
+/// A log shows at most this many commits.
+pub const COMMITS_MAX: usize = 50;
 
 const FILTER_KEY: &str = r"^filter\.";
 /// Lists the repository's filters, which Git would run on files whose time has changed. A Git before 2.31, which would
 /// ignore [`variables`], refuses the first word.
-pub(crate) const LIST_FILTERS: [&str; 5] = [
+pub const LIST_FILTERS: [&str; 5] = [
     "--config-env=core.hooksPath=GIT_CONFIG_GLOBAL",
     "config",
     "--name-only",
     "--get-regexp",
     FILTER_KEY,
 ];
-/// Succeeds if one has a name that would not come back as it is.
-pub(crate) const FIND_ODD_FILTERS: [&str; 4] = [
+/// Succeeds if a filter has a name that Git would print in another form, so that it could not be turned off.
+pub const FIND_ODD_FILTERS: [&str; 4] = [
     "config",
     "--name-only",
     "--get-regexp",
@@ -36,7 +36,7 @@ const SETTINGS: [(&str, &str); 7] = [
 const VARIABLES: [(&str, &str); 7] = [
     ("GIT_CONFIG_GLOBAL", "/dev/null"),
     ("GIT_CONFIG_NOSYSTEM", "1"),
-    // a partial clone would fetch, through a program of its choice
+    // A partial clone would otherwise fetch, through a program that its settings name.
     ("GIT_ALLOW_PROTOCOL", "none"),
     ("GIT_OPTIONAL_LOCKS", "0"),
     ("GIT_PAGER", "cat"),
@@ -54,10 +54,10 @@ const PATCH: [&str; 8] = [
     "--patch",
 ];
 
-/// Git's environment; `filter_keys` is the output of [`LIST_FILTERS`].
-pub(crate) fn variables(filter_keys: &str) -> Vec<(String, String)> {
+/// Returns Git's environment. `filter_keys` is the output of [`LIST_FILTERS`].
+pub fn variables(filter_keys: &str) -> Vec<(String, String)> {
     let settings = SETTINGS.into_iter();
-    // an empty value is no program, and false
+    // Git takes an empty value for no program, and for false.
     let settings = Vec::from_iter(settings.chain(filter_keys.lines().map(|key| (key, ""))));
     let mut variables =
         Vec::from(VARIABLES.map(|(name, value)| (name.to_owned(), value.to_owned())));
@@ -70,7 +70,7 @@ pub(crate) fn variables(filter_keys: &str) -> Vec<(String, String)> {
 }
 
 /// Adds one more setting to what [`variables`] gave.
-pub(crate) fn add_setting(variables: &mut Vec<(String, String)>, key: &str, value: String) {
+pub fn add_setting(variables: &mut Vec<(String, String)>, key: &str, value: String) {
     let is_key = |(name, _): &&(String, String)| name.starts_with("GIT_CONFIG_KEY_");
     let at = variables.iter().filter(is_key).count();
     variables.retain(|(name, _)| name != "GIT_CONFIG_COUNT");
@@ -81,8 +81,8 @@ pub(crate) fn add_setting(variables: &mut Vec<(String, String)>, key: &str, valu
     ]);
 }
 
-/// The words of a query, up to its paths.
-pub(crate) fn arguments(query: GitQuery, revision: Option<&str>) -> Vec<String> {
+/// Returns the arguments of a query that come before its paths.
+pub fn arguments(query: GitQuery, revision: Option<&str>) -> Vec<String> {
     let count = format!("--max-count={}", COMMITS_MAX + 1);
     let options = match query {
         GitQuery::Status => vec!["--short", "--branch", "--ignore-submodules=dirty"],
@@ -104,16 +104,16 @@ pub(crate) fn arguments(query: GitQuery, revision: Option<&str>) -> Vec<String> 
         .collect()
 }
 
-/// `--` and the pathspecs for `path`, without what the patterns of a rule cover.
-pub(crate) fn pathspecs<'p>(path: &str, left_out: impl Iterator<Item = &'p str>) -> Vec<String> {
+/// Returns `--` and the pathspecs for `path`, without the files that the patterns of a rule cover.
+pub fn pathspecs<'p>(path: &str, left_out: impl Iterator<Item = &'p str>) -> Vec<String> {
     let path = if path.is_empty() { "." } else { path };
     let mut words = vec!["--".to_owned(), format!(":(literal){path}")];
     words.extend(matching(left_out, "exclude,icase"));
     words
 }
 
-/// Pathspecs with this magic for all that the patterns of a rule cover.
-pub(crate) fn matching<'p>(
+/// Returns pathspecs with this magic for all the files that the patterns of a rule cover.
+pub fn matching<'p>(
     patterns: impl Iterator<Item = &'p str>,
     magic: &'static str,
 ) -> impl Iterator<Item = String> {
@@ -125,8 +125,8 @@ pub(crate) fn matching<'p>(
     })
 }
 
-/// A blob or a tree, named by its id, would be shown without its path.
-pub(crate) fn commits_only(revision: &str) -> String {
+/// Restricts a revision or a range to commits. Git would show a blob or a tree without the path that a rule may close.
+pub fn commits_only(revision: &str) -> String {
     let commit = |name: &str| match name {
         "" => "HEAD".to_owned(),
         name => format!("{name}^{{commit}}"),
