@@ -51,6 +51,10 @@ pub enum ProjectError {
     GitTooOld,
     #[error("Git failed: {said}")]
     Git { said: String },
+    #[error(
+        "this partial clone lacks the old versions of the changed files; `{command}` fetches them"
+    )]
+    LackingObjects { command: String },
     /// Whoever asked does not want it any more.
     #[error("it was cancelled")]
     Cancelled,
@@ -99,6 +103,7 @@ impl ProjectError {
             Self::NoRepository => "continue without Git, or run `git init` in a terminal",
             Self::GitTooOld => "upgrade Git; until then use run_command, which asks first",
             Self::Git { .. } => "check the revision and the path; `status` shows the branch",
+            Self::LackingObjects { .. } => "run that command in a terminal, then try again",
             Self::Cancelled => "ask again if you still need it",
             Self::Io { source, .. }
                 if source.raw_os_error() == Some(rustix::io::Errno::MFILE.raw_os_error()) =>

@@ -7,6 +7,7 @@ mod base;
 mod changes;
 mod directories;
 mod events;
+mod lfs;
 pub mod query;
 #[cfg(test)]
 mod tests;
@@ -16,7 +17,7 @@ mod watch;
 
 pub use base::{CommitBase, base_of_commit};
 pub use changes::{BaseCommit, ChangeScope, changed_texts, partly_staged};
-pub use directories::{git_directories, main_checkout, other_worktrees};
+pub use directories::{borrowed_objects, git_directories, main_checkout, other_worktrees};
 pub use events::GitState;
 pub use tips::GitTips;
 pub use unmerged_commits::UnmergedCommits;

@@ -177,9 +177,17 @@ impl Verification<'_> {
     fn base(&self, executor: &Executor) -> Result<BaseTree, Error> {
         let error = match executor
             .git()
-            .base_since(self.args.since.as_deref().unwrap_or("HEAD"))
+            .commit_base_since(self.args.since.as_deref().unwrap_or("HEAD"))
         {
-            Ok(base) => return Ok(base),
+            Ok(base) => {
+                if !base.fetch_commands.is_empty() {
+                    self.invocation.output.warn(&printable(&format!(
+                        "this partial clone lacks files of the base, so every failure counts and changed tests are not compared; to fetch them, run: {}",
+                        base.fetch_commands.join(" && ")
+                    )));
+                }
+                return Ok(base.tree);
+            }
             Err(error) => error,
         };
 

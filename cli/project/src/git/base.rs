@@ -8,9 +8,9 @@ use std::{
     path::Path,
 };
 
-use aiex_checkpoints::{BaseTree, Overlay};
+use aiex_checkpoints::{BaseTree, Blob, Overlay};
 
-use super::{BaseCommit, ChangeScope, ScriptRunner, changes::Export};
+use super::{BaseCommit, ChangeScope, ScriptRunner, changes::Export, lfs};
 use crate::name_from;
 
 /// Submodules that are nested more deeply are not read, which makes the base incomplete.
@@ -20,6 +20,8 @@ const SUBMODULE_DEPTH_MAX: usize = 8;
 #[derive(Debug)]
 pub struct CommitBase {
     pub tree: BaseTree,
+    /// The commands that fetch what a partial clone lacks of the base. They are to be run in the project's root.
+    pub fetch_commands: Vec<String>,
 }
 
 /// Collects the base's files from a repository and from its submodules.
@@ -29,6 +31,7 @@ struct BaseBuilder<'b, R> {
     project: &'b Path,
     files: Overlay,
     is_whole: bool,
+    fetch_commands: Vec<String>,
 }
 
 /// Returns the files in `scope` that differ from a commit. They are named by their paths from `project`, as in `../NOTICE`.
@@ -47,10 +50,12 @@ pub fn base_of_commit<R: ScriptRunner>(
         project,
         files: Overlay::new(),
         is_whole: true,
+        fetch_commands: Vec::new(),
     };
     builder.add_repository(&Export::run(git, scope, "", commit)?, "", 0);
 
     Ok(CommitBase {
+        fetch_commands: builder.fetch_commands,
         tree: BaseTree {
             is_whole: builder.is_whole,
             ..BaseTree::whole(builder.files)
@@ -61,6 +66,14 @@ pub fn base_of_commit<R: ScriptRunner>(
 impl<R: ScriptRunner> BaseBuilder<'_, R> {
     /// Adds one repository. `folder` is empty for the scope's own, and ends with a slash for a submodule.
     fn add_repository(&mut self, export: &Export, folder: &str, depth: usize) {
+        if let Some(words) = export.fetching_words() {
+            self.is_whole = false;
+            self.fetch_commands.push(match folder {
+                "" => format!("git {words}"),
+                submodule => format!("git -C {} {words}", self.name_of(submodule, "")),
+            });
+        }
+
         for path in export.results.names("new") {
             self.files.insert(self.name_of(folder, &path), None);
         }
@@ -68,6 +81,14 @@ impl<R: ScriptRunner> BaseBuilder<'_, R> {
         let filtered = filtered_files(export);
         for path in export.results.names("old") {
             let old_version = export.old_version(&path);
+
+            // Without its filter, Git takes a file of Git LFS for changed as soon as it has been touched.
+            let is_same = |pointer: &Blob| {
+                lfs::points_to(pointer, &self.scope.directory, &format!("{folder}{path}"))
+            };
+            if filtered.contains(&path) && old_version.as_ref().is_some_and(is_same) {
+                continue;
+            }
 
             // Filters are turned off, so Git has written the stored form of such a file, such as a pointer of Git LFS.
             self.is_whole &= old_version.is_some() && !filtered.contains(&path);

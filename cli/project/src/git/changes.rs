@@ -20,6 +20,8 @@ pub struct ChangeScope {
     pub directory: PathBuf,
     /// These paths are relative to the directory.
     left_out: Vec<String>,
+    /// Files that are marked assume-unchanged or skip-worktree are compared, too.
+    reads_marked_files: bool,
 }
 
 /// The commit that the work tree is compared with.
@@ -46,6 +48,7 @@ impl ChangeScope {
 
         Self {
             directory: directory.to_owned(),
+            reads_marked_files: true,
             left_out: left_out
                 .filter_map(relative)
                 .filter(|path| !path.is_empty())
@@ -67,7 +70,13 @@ impl Export {
             BaseCommit::Exactly(commit) => ("exact", commit),
         };
         let directory = scope.directory.display().to_string();
-        let mut words = Vec::from([&*directory, submodule, kind, revision, "."].map(str::to_owned));
+        let marked = if scope.reads_marked_files {
+            "read-marked"
+        } else {
+            "trust-marks"
+        };
+        let mut words =
+            Vec::from([&*directory, submodule, marked, kind, revision, "."].map(str::to_owned));
 
         let left_out = scope
             .left_out
@@ -88,6 +97,11 @@ impl Export {
         self.results.blob(&self.old_name(path))
     }
 
+    /// Returns the words after `git` that fetch the old versions, if a partial clone lacks some of them.
+    pub(super) fn fetching_words(&self) -> Option<String> {
+        Some(format!("diff --stat {}", self.results.text("lacking")?))
+    }
+
     fn old_name(&self, path: &str) -> String {
         format!("before/{}{path}", self.prefix)
     }
@@ -103,8 +117,17 @@ pub fn changed_texts<R: ScriptRunner>(
     base: &str,
     mut is_wanted: impl FnMut(&str) -> bool,
 ) -> Result<(Vec<FileChange<String>>, Vec<String>), R::Error> {
-    let scope = ChangeScope::new(project.location(), project.hidden());
+    // People mark a file to keep their own settings in it, and these texts may be sent to a model.
+    let scope = ChangeScope {
+        reads_marked_files: false,
+        ..ChangeScope::new(project.location(), project.hidden())
+    };
     let export = Export::run(git, &scope, "", BaseCommit::PartedFrom(base))?;
+    if let Some(words) = export.fetching_words() {
+        let command = format!("git {words}");
+        return Err(ProjectError::LackingObjects { command }.into());
+    }
+
     let [new, old, removed] =
         ["new", "old", "removed"].map(|list| BTreeSet::from_iter(export.results.names(list)));
 

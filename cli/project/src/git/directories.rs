@@ -1,9 +1,18 @@
 //! Finds the directories in which Git keeps a project's history, so that the sandbox can lend them.
 
 use std::{
+    collections::BTreeSet,
     fs,
+    os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
 };
+
+/// A repository may borrow objects from at most this many others.
+const LENDERS_MAX: usize = 16;
+/// At most this many of a work tree's files are looked for in an index.
+const SAMPLED_FILES_MAX: usize = 200;
+/// An entry of the index begins with the time of its file's last change of status, and has the inode at this offset.
+const INODE_OFFSET: usize = 20;
 
 /// Returns the `.git` at or above the project, and then the directories that it leads to. The work tree's own is last.
 ///
@@ -34,6 +43,39 @@ pub fn git_directories(project: &Path, home: Option<&Path>) -> Vec<PathBuf> {
     if is_worktree || is_submodule {
         found.extend(named_path(&own, "commondir", ""));
         found.push(own);
+    } else if has_checked_out(&own, top) {
+        found.push(own);
+    }
+    found
+}
+
+/// Returns the directories from which a repository borrows objects, as a clone with `--reference` does.
+pub fn borrowed_objects(git_directories: &[PathBuf]) -> Vec<PathBuf> {
+    let mut borrowers = Vec::from_iter(git_directories.iter().map(|git| git.join("objects")));
+    let mut found = Vec::new();
+
+    while let Some(objects) = borrowers.pop() {
+        let list = Some(objects.join("info/alternates")).filter(|list| list.is_file());
+        let lines = list
+            .and_then(|list| fs::read_to_string(list).ok())
+            .unwrap_or_default();
+
+        for lender in lines
+            .lines()
+            .flat_map(|line| objects.join(line).canonicalize())
+        {
+            // Nothing but the objects of a repository is lent.
+            let is_of_repository =
+                lender.ends_with("objects") && lender.with_file_name("HEAD").is_file();
+            if is_of_repository
+                && lender != objects
+                && !found.contains(&lender)
+                && found.len() < LENDERS_MAX
+            {
+                found.push(lender.clone());
+                borrowers.push(lender);
+            }
+        }
     }
     found
 }
@@ -75,6 +117,36 @@ pub fn other_worktrees(project: &Path) -> Vec<PathBuf> {
             .ok()
     });
     projects.filter(|other| other != project).collect()
+}
+
+/// Returns true if the index of a Git directory knows one of the files in `top` by its inode and its time.
+///
+/// That is the only trace of its work tree that `--separate-git-dir` leaves, and no program can choose these numbers.
+fn has_checked_out(git: &Path, top: &Path) -> bool {
+    let (mut directories, mut files) = (vec![top.to_owned()], BTreeSet::new());
+    while let Some(directory) = directories
+        .pop()
+        .filter(|_| files.len() < SAMPLED_FILES_MAX)
+    {
+        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+            match entry.metadata() {
+                Ok(found) if found.is_dir() => directories.insert(0, entry.path()),
+                // The index keeps the lower 32 bits of each number.
+                Ok(found) => drop(files.insert([found.ctime() as u32, found.ino() as u32])),
+                Err(_) => {}
+            }
+        }
+    }
+
+    let index = Some(git.join("index")).filter(|index| index.is_file());
+    let index = index
+        .and_then(|index| fs::read(index).ok())
+        .unwrap_or_default();
+    index.windows(INODE_OFFSET + 4).any(|entry| {
+        let numbers = entry.first_chunk().zip(entry.last_chunk());
+        numbers
+            .is_some_and(|(time, inode)| files.contains(&[*time, *inode].map(u32::from_be_bytes)))
+    })
 }
 
 /// Returns the real path that follows `key` in a line of one of the directory's files.

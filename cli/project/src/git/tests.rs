@@ -138,3 +138,87 @@ fn the_base_has_the_whole_work_tree_with_its_submodules() {
         ),
     ]);
 }
+
+#[test]
+fn an_edit_of_a_marked_file_is_a_change() {
+    check(&[
+        (
+            "git update-index --assume-unchanged api/code; echo 1 > api/code",
+            "HEAD",
+            "code=0",
+        ),
+        (
+            "git update-index --skip-worktree api/code NOTICE; echo 1 > api/code; rm NOTICE",
+            "HEAD",
+            "../NOTICE=0 code=0",
+        ),
+        (
+            "git update-index --skip-worktree NOTICE; touch NOTICE",
+            "HEAD",
+            "",
+        ),
+        (
+            "mkdir web; echo 0 > web/page; ci; git sparse-checkout set api",
+            "HEAD",
+            "",
+        ),
+    ]);
+}
+
+#[test]
+fn a_file_of_git_lfs_is_unchanged_if_it_has_the_hash_of_its_pointer() {
+    let stored = r"echo '*.pdf filter=lfs' > .gitattributes
+        printf 'version https://git-lfs.github.com/spec/v1\noid sha256:%s\nsize 3\n' \
+            ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad > api/a.pdf; ci";
+
+    check(&[
+        (&format!("{stored}; printf abc > api/a.pdf"), "HEAD", ""),
+        (
+            &format!("{stored}; printf abd > api/a.pdf"),
+            "HEAD",
+            "a.pdf=v incomplete",
+        ),
+    ]);
+}
+
+#[test]
+fn a_partial_clone_names_the_command_that_completes_its_base() {
+    let clone = PlainGit::after(
+        "echo 3 > api/code; ci; echo 1 > api/code; ci; git config uploadpack.allowFilter true
+        git clone -q --filter=blob:none \"file://$PWD\" ../clone; cd ../clone; touch NOTICE; echo 2 > api/code",
+    );
+    assert_eq!(described(&clone.base("HEAD")), "code=1");
+
+    let lacking = clone.base("HEAD~");
+    assert_eq!(described(&lacking), "code= incomplete");
+
+    shell(&clone.top.join("api"), &lacking.fetch_commands[0]);
+    assert_eq!(described(&clone.base("HEAD~")), "code=3");
+}
+
+#[test]
+fn a_separate_git_directory_belongs_only_to_the_tree_that_it_has_checked_out() {
+    let clone = PlainGit::after(
+        "git clone -q --separate-git-dir ../kept . ../clone; cp -pR ../clone ../forged; cd ../clone",
+    );
+    let forged = clone.top.with_file_name("forged");
+
+    assert_eq!(
+        git_directories(&clone.top, None),
+        [clone.top.join(".git"), clone.top.with_file_name("kept")]
+    );
+    assert_eq!(git_directories(&forged, None), [forged.join(".git")]);
+}
+
+#[test]
+fn only_the_objects_of_repositories_are_borrowed() {
+    let clone = PlainGit::after(
+        "git clone -q --shared . ../clone; cd ../clone; echo \"$PWD/../origin/api\" >> .git/objects/info/alternates",
+    );
+
+    let origin = clone.top.with_file_name("origin");
+    assert_eq!(
+        borrowed_objects(&[clone.top.join(".git")]),
+        [origin.join(".git/objects")]
+    );
+}

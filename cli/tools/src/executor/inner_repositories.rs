@@ -141,7 +141,12 @@ impl InnerRepositories {
             .into_iter()
             .filter(|it| it.1.starts_with(root))
             .map(|it| it.0);
+
+        // The sandbox lends the objects that the project's repository borrows, so its code must not choose them.
+        let borrows = git == root.join(".git")
+            && !aiex_project::git::borrowed_objects(&directories).is_empty();
         let programs = hooks
+            .chain(borrows.then_some("objects/info/alternates"))
             .chain(setup.programs_of_repository())
             .chain(setup.redirections_of_repository());
         Some(Vec::from_iter(programs).join(", ")).filter(|it| !it.is_empty())

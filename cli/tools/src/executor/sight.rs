@@ -184,7 +184,8 @@ impl Executor {
     }
 
     pub(super) fn take_history_from(&self, job: &mut Job) {
-        let directories = self.git_directories();
+        let mut directories = self.git_directories();
+        directories.extend(aiex_project::git::borrowed_objects(&directories));
         let is_history = |mount: &Mount| {
             directories
                 .iter()

@@ -245,3 +245,27 @@ fn another_agent_has_work_if_it_changed_only_a_sibling() {
         "../README=person\n../rates/low.txt=7%\n"
     );
 }
+
+#[test]
+fn clones_that_keep_their_objects_elsewhere_have_a_base_in_the_sandbox() {
+    for options in [
+        "--reference origin",
+        "--separate-git-dir kept",
+        "--filter=blob:none",
+    ] {
+        let project = Project::bare();
+        at_top(
+            &project,
+            &format!(
+                "git init -qb main origin; cd origin; git config uploadpack.allowFilter true; echo 0 > code; ci; cd ..
+                git clone -q {options} \"file://$PWD/origin\" demo; touch demo/new"
+            ),
+        );
+
+        let base = project.executor.git().base_since("HEAD").unwrap();
+        assert!(
+            base.is_whole && base.paths().eq(["new"]),
+            "{options}: {base:?}"
+        );
+    }
+}

@@ -237,6 +237,12 @@ impl ProjectGit<'_> {
             unasked_call.map(str::to_owned),
         )
         .map_err(|error| Error::io("copying Git's directory", error))?;
+        let borrowed = aiex_project::git::borrowed_objects(&self.tools.git_directories());
+        job.mounts.extend(
+            borrowed
+                .into_iter()
+                .map(|objects| Mount::same(objects, Access::Read)),
+        );
         if self.tools.sandbox().can_move_mounts() {
             job.mounts.extend(quarantine.mounts());
         } else {

@@ -3,7 +3,7 @@
 use std::{path::Path, time::Duration};
 
 use aiex_project::git::query::{self as git_query, COMMITS_MAX, FIND_ODD_FILTERS, LIST_FILTERS};
-use aiex_project::{ProjectError, WorkspacePath};
+use aiex_project::{ProjectError, WorkspacePath, git::borrowed_objects};
 use aiex_sandbox::{Access, Finished, Job, Mount};
 use aiex_tool_calls::{GitQuery, ReadGit};
 use aiex_verify::obstacles::HostMachine as _;
@@ -174,7 +174,11 @@ impl ProjectGit<'_> {
             &self.tools.config.project_root,
             self.tools.git_directories(),
         );
-        let outside = directories.iter().filter(|git| !git.starts_with(root));
+        let borrowed = borrowed_objects(&directories);
+        let outside = directories
+            .iter()
+            .chain(&borrowed)
+            .filter(|git| !git.starts_with(root));
         let is_below_top = directories
             .first()
             .is_some_and(|git| git.parent() != Some(root));
@@ -259,6 +263,7 @@ impl ProjectGit<'_> {
             .filter(|it| !it.starts_with(root.location()));
         let lent = settings
             .chain(outside.cloned())
+            .chain(borrowed_objects(&directories))
             .chain([root.location().to_owned()]);
         let mut mounts = Vec::from_iter(lent.map(|it| Mount::same(it, Access::Read)));
         let hidden = root.hidden().filter(|it| it.is_dir());

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use aiex_project::git::git_directories;
+use aiex_project::git::{borrowed_objects, git_directories};
 use aiex_project::{WalkFilter, WorkspacePath, mixfile, walk};
 use aiex_project_files::Directory;
 use aiex_sandbox::{Access, Job, Mount, Tier};
@@ -276,6 +276,7 @@ impl Executor {
             return Vec::new();
         }
         let mut directories = self.git_directories();
+        directories.extend(borrowed_objects(&directories));
         directories.retain(|it| !it.starts_with(root.location()));
         directories
     }
