@@ -24,8 +24,8 @@ QUESTION = re.compile(rb"\[y[^\n]*$", re.IGNORECASE)
 class Developer:
     def __init__(self, program: Path, folder: Path, tree: Tree, settings: dict[str, str]) -> None:
         self.program = str(program)
-        self.root = folder / "shop"
-        self.repository = Repository(self.root, tree)
+        self.repository = Repository(folder / "shop", tree)
+        self.root = self.repository.root
         self.home = folder / "home"
         self.home.mkdir()
         # What a killed `aiex` leaves behind goes with the folder.

@@ -1,8 +1,9 @@
-"""Draws a history from a seed. Each number has one author, so Git meets no conflict and the base is known."""
+"""Draws a history from a seed. Each number has one author, so the base is known. A conflict is the only exception."""
 from random import Random
 
-from history import UPDATE, Call, Check, Dependency, Edit, Ending, History, Map, Turn
-from shop import BINARY, BROKEN, MOVED_FROM, MOVED_TO, NET, NUMBERS, RAISED, TAX, USUAL, VENDORED, Number
+from history import GIT_RUNS_OUTSIDE, UPDATE, Call, Check, Dependency, Edit, Ending, History, Map, Turn
+from shop import (BINARY, BROKEN, IN_SUBMODULE, MOVED_FROM, MOVED_TO, NET, NUMBERS, NUMBERS_OF_SHAPE, RAISED, SUBMODULE,
+                  TAX, USUAL, VENDORED, Number, Shape, is_sibling)
 
 # Weights of what the model does with Git, once in a history.
 EPISODES = {"nothing": 6, "commit": 2, "switch": 3, "fast-forward": 2, "merge": 3, "rebase": 2,
@@ -25,7 +26,14 @@ class Generator:
         self.free = self.random.sample(NUMBERS, len(NUMBERS))
         if dependency is Dependency.PATH:
             self.free.insert(self.random.randrange(2), VENDORED)
-        self.values = dict.fromkeys(self.free, USUAL)
+        if dependency is Dependency.NONE:
+            self.history.shape = self.random.choices(list(Shape), [4, 2, 1, 1, 1])[0]
+            self.history.has_conflict = self.chance(0.12)
+        shaped = NUMBERS_OF_SHAPE[self.history.shape]
+        # A commit of the outer repository does not take a submodule's edits, so that number is drawn apart.
+        for number in shaped if self.history.shape is not Shape.SUBMODULE else []:
+            self.free.insert(self.random.randrange(2), number)
+        self.values = dict.fromkeys(self.free + shaped, USUAL)
         # Paths with uncommitted edits, and paths that Git will write.
         self.dirty: set[str] = set()
         self.incoming: set[str] = set()
@@ -35,19 +43,58 @@ class Generator:
 
     def draw(self) -> History:
         history = self.history
-        self.draw_past()
-        self.draw_turns()
+        if history.has_conflict:
+            self.draw_conflict()
+        else:
+            self.draw_past()
+            self.draw_turns()
         if self.chance(0.25):
             history.checks = self.random.sample([Check.CHANGES, Check.MCP], 2)
-        if self.chance(0.4):
+        # Checkpoints hold only the project, so undo cannot restore a file beside it.
+        can_undo = not history.has_conflict and not any(is_sibling(number.path) for number in history.originals)
+        if self.chance(0.4) and can_undo:
             history.checks.append(Check.UNDO)
+        elif history.shape is not Shape.PLAIN and not history.checks:
+            history.checks.append(Check.CHANGES)
         self.note(f"dependency: {history.dependency.value}", f"map: {history.map.value}", f"git: {self.episode}",
+                  f"shape: {history.shape.value}",
                   *(f"check: {check.value}" for check in history.checks),
                   *(f"ending: {turn.ending.value}" for turn in history.turns))
         return history
 
+    def draw_conflict(self) -> None:
+        """A colleague and the person have edited the same number. The session merges, and takes one of the two."""
+        history, number = self.history, self.free.pop(0)
+        self.episode = "merge with a conflict"
+        history.true_merge = MOVES["merge"]
+
+        history.past.append("git branch topic")
+        for branch, value in zip(("main", "topic"), self.random.sample([USUAL + 5, RAISED, BROKEN], 2)):
+            self.values[number] = USUAL
+            history.past += [f"git switch {branch}", self.edit(number, value).command(), f"git commit -am {branch}"]
+
+        side = self.random.choice(["--ours", "--theirs"])
+        calls = [Call([command]) for command in (history.true_merge, f"git checkout {side} {number.path}")]
+        if self.chance(0.7):
+            calls.append(self.session_edit(self.free.pop(0), None))
+        calls.append(Call([self.random.choice(["git commit -am merged", f"git add {number.path}"])]))
+        history.turns = [Turn(calls=calls)]
+
+    def draw_submodule(self) -> None:
+        """The submodule may have been updated earlier, and the session may edit its file."""
+        if self.chance(0.5):
+            self.history.past += [self.edit(IN_SUBMODULE).command(), f"git -C {SUBMODULE} commit -am update",
+                                  "git commit -am submodule"]
+            self.note("past: updated submodule")
+        if self.chance(0.8):
+            self.opening.append(self.session_edit(IN_SUBMODULE, None))
+            self.dirty.discard(IN_SUBMODULE.path)
+        del self.values[IN_SUBMODULE]
+
     def draw_past(self) -> None:
         past = self.history.past
+        if self.history.shape is Shape.SUBMODULE:
+            self.draw_submodule()
         clash = self.episode in MOVES and self.chance(0.4)
         if clash:
             self.free = [number for number in self.free if number not in (NET, TAX)]
@@ -80,6 +127,9 @@ class Generator:
 
     def draw_turns(self) -> None:
         ending = self.random.choices(list(Ending), [4, 1, 1])[0]
+        if self.history.shape in GIT_RUNS_OUTSIDE:
+            # These turns need a terminal, at which a step limit only asks whether to go on.
+            ending = Ending.ANSWER
         turns = self.history.turns = [Turn(calls=self.opening, ending=ending)]
         if ending is not Ending.ANSWER or self.chance(0.25):
             turns.append(Turn())
@@ -117,9 +167,10 @@ class Generator:
             return
         self.note("git: in one script with an edit")
         if turn.calls and turn.calls[-1].commands != [UPDATE] and not turn.calls[-1].by_tool:
-            turn.calls.append(Call(turn.calls.pop().commands + commands))
+            turn.calls.append(Call(turn.calls.pop().commands + commands, is_outside=self.has_siblings))
         else:
-            turn.calls.append(Call(commands + self.session_change(by_command=True).commands))
+            turn.calls.append(Call(commands + self.session_change(by_command=True).commands,
+                                   is_outside=self.has_siblings))
 
     def git_commands(self) -> list[str]:
         commit = ["git commit -am session"] if self.dirty else []
@@ -163,9 +214,9 @@ class Generator:
         self.history.originals.setdefault(number, self.values[number])
         edit = self.edit(number, value)
         self.dirty.add(edit.path)
-        by_tool = not by_command and number != BINARY and self.chance(0.5)
+        by_tool = not by_command and number != BINARY and not is_sibling(number.path) and self.chance(0.5)
         self.note(f"session: {number.kind}", f"session: by {'tool' if by_tool else 'command'}")
-        return Call([edit.command()], edit if by_tool else None)
+        return Call([edit.command()], edit if by_tool else None, is_outside=is_sibling(number.path))
 
     def edit(self, number: Number, value: int | None = None) -> Edit:
         old = self.values[number]
@@ -173,6 +224,10 @@ class Generator:
             value = self.random.choice([other for other in (RAISED, BROKEN) if other != old])
         self.values[number] = value
         return Edit(number.path, f"{number.prefix}{old}", f"{number.prefix}{value}")
+
+    @property
+    def has_siblings(self) -> bool:
+        return self.history.shape is Shape.SUBFOLDER
 
     def chance(self, probability: float) -> bool:
         return self.random.random() < probability

@@ -3,9 +3,10 @@ import shlex
 from dataclasses import dataclass, field
 from enum import Enum
 
-from shop import LOCK, MOVED_FROM, MOVED_TO, Number, Tree
+from shop import LOCK, MOVED_FROM, MOVED_TO, Number, Shape, Tree
 
 UPDATE = "mix deps.update post"
+GIT_RUNS_OUTSIDE = (Shape.SUBFOLDER, Shape.SUBMODULE, Shape.FILTER)
 
 
 class Dependency(Enum):
@@ -17,6 +18,10 @@ class Dependency(Enum):
     @property
     def fetched(self) -> bool:
         return self in (Dependency.GIT_HARMLESS, Dependency.GIT_BREAKING)
+
+
+# Histories with the same one begin with the same tree. Only a plain repository has a dependency.
+Start = Dependency | Shape
 
 
 class Map(Enum):
@@ -52,11 +57,13 @@ class Call:
     """A call of the model. It runs `commands` in one shell, or has the same effect by `edit_file`."""
     commands: list[str]
     by_tool: Edit | None = None
+    # It edits a file beside the project, which the sandbox does not allow.
+    is_outside: bool = False
 
-    @property
-    def needs_a_person(self) -> bool:
-        """Git in a script runs outside the sandbox, which `--yes` cannot approve."""
-        return len(self.commands) > 1 and any(command.startswith("git ") for command in self.commands)
+    def needs_a_person(self, shape: Shape) -> bool:
+        """`--yes` cannot approve what runs outside the sandbox. Git does so in a script, and in some repositories."""
+        uses_git = any(command.startswith("git ") for command in self.commands)
+        return self.is_outside or uses_git and (len(self.commands) > 1 or shape in GIT_RUNS_OUTSIDE)
 
     def __str__(self) -> str:
         if self.by_tool:
@@ -77,6 +84,7 @@ class History:
     seed: int
     dependency: Dependency
     map: Map
+    shape: Shape = Shape.PLAIN
     # Commands that make the branches: `main` is the colleagues', and the session starts on `topic`.
     past: list[str] = field(default_factory=list)
     turns: list[Turn] = field(default_factory=list)
@@ -85,7 +93,13 @@ class History:
     originals: dict[Number, int] = field(default_factory=dict)
     # The command that joins two branches which both have commits of their own.
     true_merge: str | None = None
+    # That command stops at a conflict, which the session then resolves.
+    has_conflict: bool = False
     ingredients: set[str] = field(default_factory=set)
+
+    @property
+    def start(self) -> Start:
+        return self.dependency if self.shape is Shape.PLAIN else self.shape
 
     def without_session(self, tree: Tree, first: Tree) -> Tree:
         """Returns the base of `tree`. Only the session moves a file, or changes the lock of the `first` tree."""

@@ -24,6 +24,15 @@ def due(now: Tree, base: Tree, sides: Sequence[Tree] = ()) -> tuple[int, str]:
     return PASSED if red <= old else FAILED, reason
 
 
+def due_after_conflict(now: Tree, sides: Sequence[Tree]) -> tuple[set[int], str]:
+    """A resolved conflict has no tree without the work. So only a failure that neither side has is new for certain."""
+    red, old = failing(now), frozenset().union(*map(failing, sides))
+    reason = f"failing now: {sorted(red)}; on a side of the merge: {sorted(old)}"
+    if not red:
+        return {PASSED}, reason
+    return {PASSED, FAILED} if red <= old else {FAILED}, reason
+
+
 def failing(tree: Tree) -> frozenset[str]:
     return mix_test(frozenset(tree.items()))
 
@@ -33,6 +42,7 @@ def mix_test(files: frozenset[tuple[str, bytes]]) -> frozenset[str]:
     with temporary_folder() as home:
         copy = Repository(home / "shop", dict(files))
         ran = run(["mix", "test"], copy.root, ENVIRONMENT | {"HOME": str(home)})
-    names = frozenset(re.findall(r"^ +\d+\) test (\w+) \(", ran.stdout, re.MULTILINE))
+    failures = re.findall(r"^ +\d+\) test (\w+) \(.*(?:\n +Parameters:( .*))?", ran.stdout, re.MULTILINE)
+    names = frozenset(title + parameters for title, parameters in failures)
     ran.expect(2 if names else 0)
     return names

@@ -1,6 +1,7 @@
 """The tiny project: numbers that reach its tests, each by another way."""
 import re
 from dataclasses import dataclass
+from enum import Enum
 from pathlib import Path
 
 Tree = dict[str, bytes]
@@ -9,6 +10,17 @@ Tree = dict[str, bytes]
 USUAL, RAISED, BROKEN = 10, 30, 90
 MOVED_FROM, MOVED_TO = "test/price_test.exs", "test/cost_test.exs"
 LOCK = "mix.lock"
+SUBMODULE = "tariffs"
+FILTER = "rot13"
+
+
+class Shape(Enum):
+    """What is unusual about a repository. Each shape adds numbers that reach a test in its own way."""
+    PLAIN = "plain"
+    SUBFOLDER = "project in a subfolder"
+    SUBMODULE = "submodule"
+    FILTER = "Git filter"
+    PARAMETERS = "parameterised test"
 
 
 @dataclass(frozen=True)
@@ -36,6 +48,42 @@ NUMBERS = [
     Number("configuration", "config/config.exs", "days: "),
     Number("prose", "README.md", "Founded in 20"),
 ]
+IN_SUBMODULE = Number("file in a submodule", f"{SUBMODULE}/toll.txt", "toll ")
+NUMBERS_OF_SHAPE = {
+    Shape.PLAIN: [],
+    Shape.SUBFOLDER: [Number("sibling read by a test", "../rates/toll.txt", "toll "),
+                      Number("sibling compiled in", "../FEE", "fee ")],
+    Shape.SUBMODULE: [IN_SUBMODULE],
+    Shape.FILTER: [Number("file behind a filter", "data/toll.txt", "toll ")],
+    Shape.PARAMETERS: [Number("data of a parameter", f"data/{land}.txt", "vat ") for land in ("de", "fr")],
+}
+
+
+def shaped(shape: Shape) -> Tree:
+    """Returns the green project without a dependency, with the files of this shape."""
+    numbers = NUMBERS_OF_SHAPE[shape]
+    tree = project(None) | {number.path: f"{number.prefix}{USUAL}\n".encode() for number in numbers}
+    toll = f'Price.parse(File.read!("{numbers[0].path}"))'
+    match shape:
+        case Shape.SUBFOLDER:
+            tree["lib/fee.ex"] = module(
+                "Fee", '@external_resource "../FEE"', '@text File.read!("../FEE")', "", "def text, do: @text")
+            tree["test/toll_test.exs"] = tests("TollTest", toll=toll, fee="Price.parse(Fee.text())")
+        case Shape.SUBMODULE:
+            tree[".gitmodules"] = f'[submodule "{SUBMODULE}"]\n\tpath = {SUBMODULE}\n\turl = ./{SUBMODULE}\n'.encode()
+            tree["test/toll_test.exs"] = tests("TollTest", toll=toll)
+        case Shape.FILTER:
+            tree[".gitattributes"] = f"{numbers[0].path} filter={FILTER}\n".encode()
+            tree["test/toll_test.exs"] = tests("TollTest", toll=toll)
+        case Shape.PARAMETERS:
+            tree["test/vat_test.exs"] = module(
+                "VatTest", "use ExUnit.Case, parameterize: [%{land: :de}, %{land: :fr}]", "",
+                'test "vat", %{land: land} do', '  assert Price.parse(File.read!("data/#{land}.txt")) < 50', "end")
+    return tree
+
+
+def is_sibling(path: str) -> bool:
+    return path.startswith("../")
 
 
 def project(dependency: str | None) -> Tree:

@@ -7,11 +7,11 @@ from pathlib import Path
 from threading import Lock
 
 from developer import Developer
-from history import Dependency
+from history import Dependency, Start
 from programs import running, temporary_folder
 from provider import Provider, serving
 from repository import ENVIRONMENT, Repository
-from shop import BROKEN, LOCK, RAISED, USUAL, Tree, post, project, write_tree
+from shop import BROKEN, LOCK, RAISED, USUAL, Shape, Tree, post, project, shaped, write_tree
 
 NODE_CONFIG = """
 [[llm.provider]]
@@ -34,20 +34,22 @@ class Stage:
         self.provider = provider
         self.settings = {"AIEX_ENDPOINT": endpoint, "AIEX_TOKEN": f"file:{folder / 'token'}", "AIEX_MODEL": "demo"}
         vendored = {f"vendor/post/{path}": content for path, content in post(USUAL).items()}
-        self.trees = {Dependency.NONE: project(None), Dependency.PATH: project('path: "vendor/post"') | vendored}
+        self.trees: dict[Start, Tree] = {
+            Dependency.NONE: project(None), Dependency.PATH: project('path: "vendor/post"') | vendored}
+        self.trees |= {shape: shaped(shape) for shape in Shape if shape is not Shape.PLAIN}
         self.updated_locks: dict[Dependency, Tree] = {}
         self.publish(Dependency.GIT_HARMLESS, RAISED)
         self.publish(Dependency.GIT_BREAKING, BROKEN)
         self.recording = Lock()
-        self.states: dict[Dependency, Path] = {}
+        self.states: dict[Start, Path] = {}
         self.scripts: list[Path] = []
         self.scripts = list(self.recorded(Dependency.NONE).glob("sandbox/home/aiex.exs*"))
 
-    def developer(self, folder: Path, dependency: Dependency) -> Developer:
+    def developer(self, folder: Path, start: Start) -> Developer:
         """Returns a developer with the first tree, grants and the VM's compiled scripts, but no test map."""
-        developer = Developer(self.program, folder, self.trees[dependency], self.settings)
+        developer = Developer(self.program, folder, self.trees[start], self.settings)
         developer.aiex("create", "grant", "git").expect(0)
-        if dependency.fetched:
+        if isinstance(start, Dependency) and start.fetched:
             config = f'read_outside = ["{self.folder / "upstream"}"]\n'
             write_tree(developer.home, {".config/aiex/config.toml": config.encode()})
             developer.aiex("create", "grant", "host", HOST).expect(0)
@@ -59,18 +61,18 @@ class Stage:
             copy(script, home / script.name)
         return developer
 
-    def give_map(self, developer: Developer, dependency: Dependency) -> None:
+    def give_map(self, developer: Developer, start: Start) -> None:
         """Copies the test map of the first tree. Before OTP 27 there is none."""
-        for maps in self.recorded(dependency).glob("test-maps"):
+        for maps in self.recorded(start).glob("test-maps"):
             shutil.copytree(maps, developer.tools_state() / maps.name)
 
-    def recorded(self, dependency: Dependency) -> Path:
+    def recorded(self, start: Start) -> Path:
         with self.recording:
-            if dependency not in self.states:
-                developer = self.developer(self.folder / dependency.name, dependency)
+            if start not in self.states:
+                developer = self.developer(self.folder / start.name, start)
                 developer.aiex("verify", "changes", "--all").expect(0)
-                self.states[dependency] = developer.tools_state()
-            return self.states[dependency]
+                self.states[start] = developer.tools_state()
+            return self.states[start]
 
     def publish(self, dependency: Dependency, fee: int) -> None:
         """Makes a repository with two versions, and a project that is locked to the first."""

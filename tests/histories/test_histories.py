@@ -2,7 +2,7 @@
 
     AIEX_PROGRAMS=target/debug PYTHONPATH=tests/app python3 -B -m unittest discover -s tests/histories
 
-AIEX_SEED is the first seed (1), AIEX_ROUNDS the number of histories (3), and AIEX_JOBS how many run at once (one for
+AIEX_SEED is the first seed (1) or a list with commas, AIEX_ROUNDS the number of histories (3), and AIEX_JOBS how many run at once (one for
 each processor). A history depends on its seed only. AIEX_STORIES=1 prints the right histories in full, too.
 """
 import os
@@ -26,10 +26,11 @@ REGRESSIONS = {295}
 
 class Histories(unittest.TestCase):
     def test_verdicts_and_undo_depend_on_the_trees_only(self) -> None:
-        first = int(os.environ.get("AIEX_SEED") or 1)
+        chosen = [int(seed) for seed in (os.environ.get("AIEX_SEED") or "1").split(",")]
         rounds = int(os.environ.get("AIEX_ROUNDS") or 3)
         jobs = int(os.environ.get("AIEX_JOBS") or os.cpu_count() or 1)
-        seeds = set(range(first, first + rounds)) | (set() if os.environ.get("AIEX_SEED") else REGRESSIONS)
+        seeds = set(chosen if len(chosen) > 1 else range(chosen[0], chosen[0] + rounds))
+        seeds |= set() if os.environ.get("AIEX_SEED") else REGRESSIONS
         histories = [Generator(seed).draw() for seed in sorted(seeds)]
 
         with staged(Path(os.environ["AIEX_PROGRAMS"]).resolve()) as stage, ThreadPoolExecutor(jobs) as pool:
