@@ -60,7 +60,7 @@ use crate::{
     policy::Policy,
     toolchain::Toolchain,
 };
-use commands::{Copy, TrialVm, TurnMemory, check};
+use commands::{Copy, KeptSurvey, TrialVm, TurnMemory, check};
 use outcome_builder::OutcomeBuilder;
 use read_list_search::read;
 
@@ -135,6 +135,7 @@ pub struct Executor {
     echo: Option<crate::Echo>,
     memory: Arc<Mutex<TurnMemory>>,
     read_files: Arc<Mutex<ReadFiles>>,
+    kept_survey: KeptSurvey,
     /// Without them, a session's work has no base.
     checkpoints: Option<aiex_checkpoints::Config>,
     /// By Mix environment.
@@ -199,6 +200,7 @@ impl Executor {
             background: BackgroundCommands::default(),
             memory: Arc::default(),
             read_files: Arc::default(),
+            kept_survey: KeptSurvey::default(),
             checkpoints: None,
             vms: Arc::default(),
             trial_vm: Arc::default(),

@@ -91,6 +91,7 @@ pub use guest_work::{GuestChanges, GuestWork};
 pub use hook_answers::{HookAnswer, HookReport};
 pub use hook_inputs::shell_line;
 pub use hook_selection::{Hook, HookEvent};
+pub(super) use lent_surroundings::KeptSurvey;
 pub(crate) use mix::ProjectVm;
 pub(super) use private_tmp::is_in_tmp_dir;
 pub(super) use project_copy::Copy;

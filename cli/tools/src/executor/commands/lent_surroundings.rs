@@ -4,6 +4,7 @@ use std::{
     fs,
     os::unix::fs::symlink,
     path::{Path, PathBuf},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use aiex_contract::{Need, PathRule};
@@ -21,6 +22,32 @@ pub(in crate::executor) struct LentSurroundings {
     own: Vec<PathBuf>,
     /// The rules of the policy and of the deny lists.
     unreadable: Vec<PathRule>,
+    kept: KeptSurvey,
+}
+
+/// Lets the jobs of one attempt at a verdict share a survey, which takes a while in a large repository.
+#[derive(Clone, Default)]
+pub(in crate::executor) struct KeptSurvey(Arc<Mutex<KeptState>>);
+
+#[derive(Default)]
+struct KeptState {
+    is_in_attempt: bool,
+    /// The attempt's last survey, with the rules under which it was made.
+    last: Option<(Vec<PathRule>, Arc<Survey>)>,
+}
+
+impl KeptSurvey {
+    /// Forgets the last survey. Outside of an attempt, none is kept.
+    pub(super) fn reset(&self, is_in_attempt: bool) {
+        *self.state() = KeptState {
+            is_in_attempt,
+            last: None,
+        };
+    }
+
+    fn state(&self) -> MutexGuard<'_, KeptState> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl Executor {
@@ -47,6 +74,7 @@ impl Executor {
             home,
             own: policy.hidden.iter().flat_map(fs::canonicalize).collect(),
             unreadable: rules.concat(),
+            kept: self.kept_survey.clone(),
         })
     }
 
@@ -68,7 +96,7 @@ impl Executor {
         ];
 
         let empty = self.empty_file()?;
-        for place in surroundings.survey().hidden {
+        for place in surroundings.recent_survey().hidden.iter().cloned() {
             mounts.push(if self.sandbox().can_move_mounts() && !place.is_dir() {
                 Mount {
                     from: empty.clone(),
@@ -93,8 +121,25 @@ impl Executor {
 }
 
 impl LentSurroundings {
-    pub(in crate::executor) fn survey(&self) -> Survey {
-        self.tree.survey(&|entry| self.is_private(entry))
+    /// Looks at the surroundings as they are now.
+    pub(super) fn survey(&self) -> Arc<Survey> {
+        let survey = Arc::new(self.tree.survey(&|entry| self.is_private(entry)));
+
+        let mut kept = self.kept.state();
+        if kept.is_in_attempt {
+            kept.last = Some((self.unreadable.clone(), Arc::clone(&survey)));
+        }
+        survey
+    }
+
+    /// Returns the last survey of the present attempt at a verdict, or else a new one.
+    pub(super) fn recent_survey(&self) -> Arc<Survey> {
+        let last = self.kept.state().last.clone();
+
+        match last {
+            Some((rules, survey)) if rules == self.unreadable => survey,
+            _ => self.survey(),
+        }
     }
 
     /// Returns true if a rule closes this place, or if it is one of Aiex's own.

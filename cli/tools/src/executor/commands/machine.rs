@@ -337,7 +337,7 @@ impl HostMachine for Executor {
         }
 
         self.surroundings().is_none_or(|surroundings| {
-            !surroundings.tree.contains(path) || surroundings.survey().hides(path)
+            !surroundings.tree.contains(path) || surroundings.recent_survey().hides(path)
         })
     }
 

@@ -425,7 +425,10 @@ impl Executor {
         let own = signature(files.iter().map(|path| root.location().join(path.as_str())));
 
         // The configuration may read a file in the rest of the repository, and a dependency may lie there.
-        Ok(format!("{own} {:?}", self.surroundings_stamp()))
+        let around = self
+            .surroundings()
+            .map(|surroundings| surroundings.recent_survey().stamp);
+        Ok(format!("{own} {around:?}"))
     }
 }
 

@@ -27,7 +27,7 @@ pub(super) struct OutsideOnDisk {
     root_in_vm: PathBuf,
     surroundings: Option<LentSurroundings>,
     /// This is only made when a test has read something in the surroundings.
-    survey: OnceCell<Survey>,
+    survey: OnceCell<Arc<Survey>>,
     /// The folders of `read_outside`.
     granted: Vec<PathBuf>,
     /// The toolchain, the builds and Git's directories. Other inputs stand for these.
@@ -85,7 +85,7 @@ impl OutsideOnDisk {
             surroundings.tree.contains(place)
                 && !self
                     .survey
-                    .get_or_init(|| surroundings.survey())
+                    .get_or_init(|| surroundings.recent_survey())
                     .hides(place)
         };
 

@@ -134,12 +134,15 @@ impl Runner for SandboxRunner<'_> {
         tools.mark_changed_dependencies();
         tools.worktrees().drop_databases_of_removed();
         self.attempt_began.set(Stopwatch::start());
+        tools.kept_survey.reset(true);
 
         // Outside of a session, another agent may write its own settings while the tests run.
         let is_guarded = tools.session_record().is_some() && tools.check_copy.is_none();
         let guard = is_guarded.then(|| PlantedFileGuard::start(tools));
 
         Box::new(move || {
+            tools.kept_survey.reset(false);
+
             let planted = guard.and_then(|guard| guard.finish(false, None).step());
             let remark = tools.take_sandbox_remark();
             let remark =
