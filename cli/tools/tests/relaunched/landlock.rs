@@ -3,13 +3,14 @@
 use std::{fs, net::TcpListener};
 
 use crate::project::{Project, steps};
-use aiex_tools::{Policy, ToolStatus, sandbox::Tier};
+use aiex_tools::{BaseTree, Policy, ToolStatus, VerdictPurpose, VerdictRequest, sandbox::Tier};
 use serde_json::json;
 
 pub const TESTS: &[(&str, fn())] = &[
     ("nothing_outside_is_reached", nothing_outside_is_reached),
     ("mix_works", mix_works),
     ("own_directories_are_hidden", own_directories_are_hidden),
+    ("copies_read_the_repository", copies_read_the_repository),
 ];
 
 fn project() -> Project {
@@ -99,4 +100,62 @@ fn own_directories_are_hidden() {
         sandbox: Some(Tier::Landlock),
         ..Policy::default()
     });
+}
+
+/// No directory can be shown at another path here, so a copy has links to the siblings, and a base lacks their old versions.
+fn copies_read_the_repository() {
+    let project = project();
+    let test = r#"defmodule RateTest do
+  use ExUnit.Case
+  @tag :tmp_dir
+  test "reads", %{tmp_dir: dir} do
+    File.mkdir!(Path.join(dir, ".git"))
+    assert File.read!("../rates/low") == "7"
+  end
+end
+"#;
+    project.put("test/rate_test.exs", test);
+    project.put("../rates/low", "7");
+    project.put("../.gitignore", ".env\nstate\n");
+    project.put("../.env", "s3cret");
+
+    let script =
+        "git init -q; git add -A; git -c user.name=a -c user.email=a@example.com commit -qm first";
+    let mut shell = std::process::Command::new("sh");
+    shell
+        .args(["-ec", script])
+        .env("GIT_CONFIG_GLOBAL", "/dev/null");
+    assert!(
+        shell
+            .current_dir(project.outside(""))
+            .status()
+            .unwrap()
+            .success()
+    );
+
+    let verify = |base, in_copy| {
+        let mut request = VerdictRequest::new(VerdictPurpose::Request, base);
+        (request.paths, request.in_copy) = (vec![".".to_owned()], in_copy);
+        project.executor.verify_changes(&request).unwrap()
+    };
+    let verdict = verify(BaseTree::default(), true);
+    assert!(steps(&verdict).contains("tests=passed"), "{verdict:?}");
+
+    project.put("../rates/low", "8");
+    let base = project.executor.git().base_since("HEAD").unwrap();
+    assert!(!base.is_whole);
+    let verdict = verify(base, false);
+    assert!(
+        aiex_tools::describe(&verdict).contains("Assertion with == failed"),
+        "{verdict:?}"
+    );
+
+    let outcome = project.run(
+        "run_command",
+        json!({"argv": ["cat", "../rates/low", "../.env"]}),
+    );
+    assert!(
+        outcome.output.contains("Permission denied") && !outcome.output.contains("s3cret"),
+        "{outcome:?}"
+    );
 }
