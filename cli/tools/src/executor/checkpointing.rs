@@ -15,7 +15,7 @@ use aiex_tool_calls::{
 };
 use aiex_verify::obstacles::HostMachine as _;
 
-use super::{Executor, PreparedCall, session_record::SessionRecord};
+use super::{Executor, PreparedCall, commands::SiblingsAtStart, session_record::SessionRecord};
 use crate::{FileChange, ToolCall, ToolOutcome, Verdict, VerdictOutcome, ledger::CallKey};
 
 /// Access records of one command for kept files, and for lost ones.
@@ -115,13 +115,6 @@ impl Executor {
         let was_interrupted = was_unchecked && self.has_started(call);
         record.iter().for_each(|record| record.set_unchecked(true));
 
-        // Only a command outside of the sandbox can write to the rest of the repository, of which checkpoints know nothing.
-        let is_outside = planned
-            .and_then(PlannedEffect::access)
-            .is_some_and(|access| access.is_outside());
-        let is_unconfined = call.name == RunCommand::NAME && (is_outside || self.has_network());
-        let siblings = is_unconfined.then(|| self.surroundings_stamp()).flatten();
-
         let step = self.checkpoints.as_ref().map(|store| CheckpointedCall {
             tools: self,
             store,
@@ -137,10 +130,8 @@ impl Executor {
             None => (run(), Ok(false)),
         };
         if let Some(record) = &record {
-            let has_changed_sibling = siblings.is_some() && siblings != self.surroundings_stamp();
-            let has_changed =
-                !matches!(kept, Ok(false)) || !outcome.changes.is_empty() || has_changed_sibling;
-            if kept.is_err() || has_changed_sibling {
+            let has_changed = !matches!(kept, Ok(false)) || !outcome.changes.is_empty();
+            if kept.is_err() {
                 record.note_gap();
             }
             // a hook may have written after the verdict
@@ -233,6 +224,13 @@ impl CheckpointedCall<'_> {
         } else {
             Ok(None)
         };
+        let head = watch
+            .iter()
+            .flatten()
+            .next()
+            .map(|watch| watch.before.head());
+        let siblings = self.note_siblings(head.unwrap_or("HEAD"));
+
         let begun = self.begin_command();
         begun
             .iter()
@@ -265,7 +263,27 @@ impl CheckpointedCall<'_> {
                 .keep_own_texts(&kept, &mut outcome.changes)
                 .map(|()| true)
         });
-        (outcome, kept)
+
+        // Checkpoints hold only the project, so the session's base cannot have a sibling's earlier version.
+        let has_edited_sibling =
+            siblings.is_some_and(|siblings| siblings.were_edited(self.tools, git.as_ref()));
+        if let Some(record) = self.record.filter(|_| has_edited_sibling) {
+            record.note_gap();
+        }
+        (
+            outcome,
+            kept.map(|has_changed| has_changed || has_edited_sibling),
+        )
+    }
+
+    /// Notes the files around the project before a command that can write them, which no sandboxed command can.
+    fn note_siblings(&self, head: &str) -> Option<SiblingsAtStart> {
+        let access = self.prepared.and_then(|prepared| prepared.effect.access());
+        let is_unconfined = self.call.name == RunCommand::NAME
+            && (access.is_some_and(|access| access.is_outside()) || self.tools.has_network());
+
+        let surroundings = is_unconfined.then(|| self.tools.surroundings())??;
+        Some(SiblingsAtStart::now(&surroundings, &self.tools.git(), head))
     }
 
     fn begin_command(&self) -> Result<BegunCommand, Error> {

@@ -97,6 +97,7 @@ pub(super) use private_tmp::is_in_tmp_dir;
 pub(super) use project_copy::Copy;
 pub use read_git::ProjectGit;
 pub use server::ServerLaunch;
+pub(super) use sibling_work::SiblingsAtStart;
 pub(super) use trial_vm::TrialVm;
 pub(super) use unasked_commands::{DATABASE_AT_STAKE, is_meant_for_database};
 pub(super) use verification::{TurnMemory, format_plan};

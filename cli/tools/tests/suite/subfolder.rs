@@ -3,7 +3,10 @@
 use std::process::Command;
 
 use aiex_contract::VerdictOutcome;
-use aiex_tools::{BaseTree, Policy, ToolStatus, Verdict, VerdictPurpose, VerdictRequest, describe};
+use aiex_tools::{
+    BaseTree, Policy, PreparedCall, ToolOutcome, ToolStatus, Verdict, VerdictPurpose,
+    VerdictRequest, describe,
+};
 use serde_json::json;
 
 use crate::project::{Project, check_outcome};
@@ -268,4 +271,36 @@ fn clones_that_keep_their_objects_elsewhere_have_a_base_in_the_sandbox() {
             "{options}: {base:?}"
         );
     }
+}
+
+#[test]
+fn a_sessions_command_has_work_if_it_edits_a_sibling_but_not_if_git_brings_one() {
+    let project = with_rates(Project::bare()).in_session();
+    project.put("mix.exs", "");
+    at_top(
+        &project,
+        "ci; git switch -qc ahead; echo 1% > rates/other.txt; ci; git switch -q main",
+    );
+
+    let leaves_work = |script: &str| {
+        let call = project.call("run_command", &json!({"argv": ["sh", "-c", script]}));
+        let run = || {
+            at_top(&project, script);
+            ToolOutcome {
+                status: ToolStatus::Ok,
+                output: String::new(),
+                accesses: Vec::new(),
+                changes: Vec::new(),
+                verdict: None,
+            }
+        };
+
+        let outside = PreparedCall::of_own_command(Vec::new());
+        project.executor.with_checkpoint(&call, Some(&outside), run);
+        project.executor.has_unchecked_work()
+    };
+
+    assert!(!leaves_work("git merge -q ahead"));
+    assert!(leaves_work("echo 8 > rates/low.txt"));
+    assert!(!project.executor.base().is_whole);
 }

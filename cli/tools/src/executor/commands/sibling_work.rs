@@ -1,4 +1,4 @@
-//! What another agent's session has changed in the repository around the project.
+//! What another agent's session, or one of our own commands, has changed in the repository around the project.
 //!
 //! Checkpoints hold only the project, because the rest of a large repository would be costly to store. So the base of the
 //! other files is the commit at which the session began, together with the files that were uncommitted then.
@@ -9,14 +9,14 @@ use aiex_checkpoints::{BaseTree, Blob, GitAction, GitReport, Overlay};
 use aiex_project::listing::ChangeStamp;
 use serde::{Deserialize, Serialize};
 
-use super::{lent_surroundings::LentSurroundings, read_git::ProjectGit};
+use super::{super::Executor, lent_surroundings::LentSurroundings, read_git::ProjectGit};
 
 /// At most this many bytes of uncommitted files are kept.
 const KEPT_BYTES_MAX: u64 = 1 << 20;
 
 /// The surroundings as they were when the session began.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct SiblingsAtStart {
+pub(in crate::executor) struct SiblingsAtStart {
     /// While the surroundings have this stamp, Git need not be asked.
     stamp: Option<u64>,
     commit: String,
@@ -46,7 +46,11 @@ enum KeptContent {
 
 impl SiblingsAtStart {
     /// Notes the present state, in which `head` is checked out.
-    pub(super) fn now(surroundings: &LentSurroundings, git: &ProjectGit<'_>, head: &str) -> Self {
+    pub(in crate::executor) fn now(
+        surroundings: &LentSurroundings,
+        git: &ProjectGit<'_>,
+        head: &str,
+    ) -> Self {
         let stamp = surroundings.survey().stamp;
         let base = git.siblings_at(head).unwrap_or_default();
 
@@ -122,6 +126,23 @@ impl SiblingsAtStart {
         for tree in base.without_work.iter_mut().chain(&mut base.sides) {
             tree.extend(earlier.clone());
         }
+    }
+
+    /// Returns true if a sibling has changed in a way that Git's `report` does not account for.
+    pub(in crate::executor) fn were_edited(
+        mut self,
+        tools: &Executor,
+        report: Option<&GitReport>,
+    ) -> bool {
+        if let Some(report) = report {
+            self.follow(report, "HEAD");
+        }
+
+        let mut base = BaseTree::whole(Overlay::new());
+        if let Some(surroundings) = tools.surroundings() {
+            self.add_to(&mut base, &surroundings, &tools.git());
+        }
+        !base.is_working_tree()
     }
 
     /// Returns false if the session has changed an uncommitted file whose content was not kept.
