@@ -161,12 +161,17 @@ class Generator:
         if self.episode in ("stash", "switch"):
             # Git may have taken the session's edits away, so later ones leave those numbers alone.
             self.values = {number: self.values[number] for number in self.free}
+        has_commit = any(command.startswith("git commit") for command in commands)
+        if has_commit and turn.ending is Ending.LIMIT:
+            # A commit of failing work takes a second call, so the number of steps is not known.
+            turn.ending = Ending.ANSWER
         # At a terminal, a step limit asks whether to go on.
         if turn.ending is Ending.LIMIT or self.chance(0.7):
             turn.calls += [Call([command]) for command in commands]
             return
         self.note("git: in one script with an edit")
-        if turn.calls and turn.calls[-1].commands != [UPDATE] and not turn.calls[-1].by_tool:
+        # Aiex refuses a script that edits and then commits, as it could not check the edit in between.
+        if turn.calls and not has_commit and turn.calls[-1].commands != [UPDATE] and not turn.calls[-1].by_tool:
             turn.calls.append(Call(turn.calls.pop().commands + commands, is_outside=self.has_siblings))
         else:
             turn.calls.append(Call(commands + self.session_change(by_command=True).commands,
