@@ -84,10 +84,13 @@ fn what_a_test_reads_or_lists_beside_the_project_is_an_input() {
     check_passes(&suite(&project, false), 2);
 
     at_top(&project, "echo b > README");
-    check_passes(&suite(&project, false), 0);
+    check_passes(&suite(&project, true), 0);
 
-    at_top(&project, "echo 8% > rates/low.txt");
-    check_passes(&suite(&project, true), 1);
+    at_top(&project, "echo 8 > rates/low.txt");
+    check_fails(&suite(&project, true));
+
+    at_top(&project, "echo 7% > rates/low.txt");
+    check_passes(&suite(&project, false), 0);
 
     at_top(&project, "mkdir rates/new; echo 19 > rates/new/high.txt");
     check_fails(&suite(&project, false));
