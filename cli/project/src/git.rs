@@ -16,7 +16,7 @@ mod unmerged_commits;
 mod watch;
 
 pub use base::{CommitBase, base_of_commit};
-pub use changes::{BaseCommit, ChangeScope, changed_texts, partly_staged};
+pub use changes::{BaseCommit, ChangeScope, ChangedTexts, changed_texts, partly_staged};
 pub use directories::{borrowed_objects, git_directories, main_checkout, other_worktrees};
 pub use events::GitState;
 pub use tips::GitTips;

@@ -14,6 +14,9 @@ use crate::{ProjectError, Root, ScratchDirectory, WorkspacePath};
 const STAGED: &str = r#"names() { git diff -z --name-only --no-renames --relative --ignore-submodules=all "$@"; }
 names --cached >"$1/staged" && names >"$1/unstaged""#;
 
+/// The changes to text files, and the paths of the changed files that are not text or whose text is the same.
+pub type ChangedTexts = (Vec<FileChange<String>>, Vec<String>);
+
 /// The part of the work tree in which changes are looked for.
 #[derive(Debug, Clone)]
 pub struct ChangeScope {
@@ -109,14 +112,13 @@ impl Export {
 
 /// Returns the project's changes since `HEAD` parted from `base`, including its untracked files.
 ///
-/// The second list has the paths of the changed files that are not text, or whose text is the same. Only the wanted
-/// paths are read.
+/// Only the wanted paths are read.
 pub fn changed_texts<R: ScriptRunner>(
     git: &R,
     project: &Root,
     base: &str,
     mut is_wanted: impl FnMut(&str) -> bool,
-) -> Result<(Vec<FileChange<String>>, Vec<String>), R::Error> {
+) -> Result<ChangedTexts, R::Error> {
     // People mark a file to keep their own settings in it, and these texts may be sent to a model.
     let scope = ChangeScope {
         reads_marked_files: false,
