@@ -88,7 +88,8 @@ pub(crate) fn joined(path: &str, runs: &[RawRun]) -> TestReport {
             .filter_map(|line| serde_json::from_str(line).ok())
             .collect();
         let finished = events.iter().any(|event| event.event == "finished");
-        let status = match (run.timed_out, finished, run.succeeded) {
+        let is_understood = !events.iter().any(|event| event.event == "unknown");
+        let status = match (run.timed_out, finished, run.succeeded && is_understood) {
             (true, _, _) => RunStatus::TimedOut,
             (false, false, _) => RunStatus::DidNotRun,
             (false, true, true) => RunStatus::Passed,

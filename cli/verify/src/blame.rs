@@ -2,6 +2,7 @@
 
 mod chance;
 mod crashes;
+mod of_suite;
 mod old_failures;
 mod suite_run;
 #[cfg(test)]
@@ -12,7 +13,7 @@ use std::{collections::BTreeSet, time::Duration};
 use aiex_contract::{Obstacle, TestStandings};
 
 use crate::{
-    VerdictPurpose, is_same_failure, is_source_error,
+    SuiteFailure, VerdictPurpose, is_same_failure, is_source_error,
     obstacles::Blocked,
     project_vm::VmStatus,
     tally::{TalliedTest, files_of, labels, unmatched},
@@ -21,8 +22,6 @@ use crate::{
 pub use crashes::too_few_pass;
 pub use suite_run::SuiteRun;
 
-/// What `mix test --warnings-as-errors` says after tests that passed; an alias may give that option.
-const ABORTED: &str = "Test suite aborted after successful execution due to warnings";
 const REFUSED_OPTION: &str = "mix test refuses an option: ";
 const MIX_ERROR: &str = "** (Mix) ";
 const WRONG_OPTION: &str = "** (Mix) Could not invoke task \"test\"";
@@ -93,12 +92,27 @@ type Decided<T> = Result<T, Undecided>;
 /// Ask again with the result of each run that it needs.
 pub fn next(inquiry: &Inquiry<'_>, done: &Reruns) -> Decided<Blame> {
     let run = inquiry.run;
+    if let Some(why) = &run.not_understood {
+        return Err(Undecided::Blocked(Blocked::new(
+            format!("the results of the tests are not understood: {why}"),
+            "run `mix test` yourself; this Elixir may need a newer Aiex",
+        )));
+    }
+
     let failures = run.tally.failures();
     if !failures.is_empty() {
-        return inquiry.of_failures(&failures, done);
+        let blame = inquiry.of_failures(&failures, done)?;
+        return inquiry.with_suite_failures(blame, done);
     }
+
+    // When Mix has only broken off, its output may name an obstacle, which `of_start` looks for.
+    let is_abort = |failure: &SuiteFailure| matches!(failure, SuiteFailure::Aborted { .. });
+    if !run.suite_failures.iter().all(is_abort) {
+        return inquiry.with_suite_failures(Blame::default(), done);
+    }
+
     // the caller says how far a late run got
-    if run.timed_out || run.status == VmStatus::Ok && !run.output.contains(ABORTED) {
+    if run.timed_out || run.status == VmStatus::Ok {
         return Ok(Blame::default());
     }
     let is_alias_changed = inquiry.changed.iter().any(|path| path.ends_with("mix.exs"));
@@ -139,10 +153,14 @@ pub fn at_once(run: &SuiteRun, old: &[TalliedTest]) -> Blame {
     let new = unmatched(old, &failures, TalliedTest::fails_like);
     let has_broken_off = failures.is_empty() && !run.timed_out && run.status != VmStatus::Ok;
     let mut blame = Blame {
-        counts: !new.is_empty() || has_broken_off,
+        counts: !new.is_empty() || has_broken_off || !run.suite_failures.is_empty(),
         ..Blame::default()
     };
     blame.tests.must_pass = labels(&new);
+    blame
+        .tests
+        .must_pass
+        .extend(run.suite_failures.iter().map(SuiteFailure::label));
     blame.tests.failing_before = labels(failures.iter().filter(|test| !new.contains(test)));
     blame
 }
@@ -314,7 +332,7 @@ impl Inquiry<'_> {
     /// A run in which no test failed, and that failed all the same.
     fn of_start(&self, done: &Reruns) -> Decided<Blame> {
         let output = &self.run.output;
-        let is_in_source = is_source_error(output) || output.contains(ABORTED);
+        let is_in_source = is_source_error(output);
         if let Some(obstacle) = self
             .obstacle
             .clone()
@@ -348,8 +366,6 @@ impl Inquiry<'_> {
                 .tests
                 .failing_before
                 .push(format!("{file}: does not compile ({error})"));
-        } else if output.contains(ABORTED) {
-            blame.remark = Some("the test files have warnings, also without the change".to_owned());
         } else {
             return Err(Undecided::Blocked(Blocked::unexplained(
                 "the tests do not start",
@@ -363,8 +379,7 @@ impl Inquiry<'_> {
     fn fails_to_start_in_base(&self, files: &[String], done: &Reruns) -> Decided<bool> {
         let output = &self.run.output;
         let is_alike = |before: &SuiteRun| {
-            before.output.contains(ABORTED) && output.contains(ABORTED)
-                || before.status != VmStatus::Ok && is_same_failure(&before.output, output)
+            before.status != VmStatus::Ok && is_same_failure(&before.output, output)
         };
         for tree in 0..self.trees + self.sides {
             let rerun = Rerun {

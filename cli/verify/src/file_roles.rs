@@ -5,12 +5,12 @@
 use std::{collections::BTreeSet, path::Path};
 
 use aiex_project::WorkspacePath;
+use serde::Deserialize;
 
 use crate::{
-    MixRequest,
+    MixRequest, VmRequest,
     attempt::{Attempt, within},
     obstacles::Blocked,
-    project_vm::{Verb, VmStatus},
 };
 
 /// The roles of the changed and the named files in one project or umbrella. Paths are relative to the workspace.
@@ -24,6 +24,28 @@ pub(crate) struct FileRoles {
     source_directories: Vec<String>,
 }
 
+/// The answer of `Aiex.Roles`, whose paths are relative to the Mix project.
+#[derive(Deserialize)]
+struct ListedRoles {
+    compiled: Vec<String>,
+    tests: Vec<String>,
+    test_directories: Vec<String>,
+    source_directories: Vec<String>,
+}
+
+impl ListedRoles {
+    fn in_workspace(&self, project: &WorkspacePath) -> FileRoles {
+        let place = |path: &String| project.child(path).to_string();
+
+        FileRoles {
+            compiled: self.compiled.iter().map(place).collect(),
+            tests: self.tests.iter().map(place).collect(),
+            test_directories: self.test_directories.iter().map(place).collect(),
+            source_directories: self.source_directories.iter().map(place).collect(),
+        }
+    }
+}
+
 impl FileRoles {
     /// Asks Mix, unless this attempt has asked before. The caller must hold the lock of the `test` build.
     pub(crate) fn ask(attempt: &Attempt<'_>, project: &WorkspacePath) -> Result<Self, Blocked> {
@@ -32,44 +54,24 @@ impl FileRoles {
         }
 
         let paths = within(project, &attempt.request.all_paths());
-        let request = MixRequest::new(project, Verb::Roles, Vec::from_iter(paths));
+        let request = MixRequest::new(
+            project,
+            VmRequest::Roles {
+                paths: Vec::from_iter(paths),
+            },
+        );
         let answer = attempt.runner.ask_mix(&request)?;
 
-        let Some(lines) = answer
-            .text("roles")
-            .filter(|_| answer.status == VmStatus::Ok)
-        else {
-            let output = answer.finished.combined();
-            return Err(Blocked::unexplained(
-                "Mix does not load the project",
-                &output,
-                None,
-            ));
-        };
+        let listed: ListedRoles = answer.read().map_err(|output| {
+            Blocked::unexplained("Mix does not load the project", &output, None)
+        })?;
 
-        let roles = Self::read(project, &lines);
+        let roles = listed.in_workspace(project);
         attempt
             .roles
             .borrow_mut()
             .insert(project.clone(), roles.clone());
         Ok(roles)
-    }
-
-    /// Reads the lines of `Aiex.Roles`, whose paths are relative to `project`.
-    fn read(project: &WorkspacePath, lines: &str) -> Self {
-        let mut roles = Self::default();
-
-        for (role, path) in lines.lines().filter_map(|line| line.split_once('\t')) {
-            let path = project.child(path).to_string();
-            match role {
-                "compiled" => drop(roles.compiled.insert(path)),
-                "test" => drop(roles.tests.insert(path)),
-                "test_directory" => roles.test_directories.push(path),
-                "source_directory" => roles.source_directories.push(path),
-                _ => {}
-            }
-        }
-        roles
     }
 
     pub(crate) fn is_compiled(&self, path: &str) -> bool {

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use aiex_project::{WorkspacePath, digest::parts_hash};
+use serde::Deserialize;
 
 use crate::{
-    MixAnswer, MixRequest, Runner,
+    MixAnswer, MixRequest, Runner, TextToFormat, VmRequest,
     obstacles::{self, Blocked},
-    project_vm::{Verb, VmStatus},
+    project_vm::VmStatus,
     telling_line, with_offers,
 };
 
@@ -58,15 +59,19 @@ pub fn format_texts(
     }
 
     for (project, indexes) in indexes_by_project {
-        let fields = indexes.iter().flat_map(|index| {
+        let inputs = indexes.iter().map(|index| {
             let FileText { path, text } = texts[*index];
             let inside = path.strip_prefix(project.as_str()).unwrap_or(path);
-            [inside.trim_start_matches('/').to_owned(), text.to_owned()]
+            TextToFormat {
+                path: inside.trim_start_matches('/').to_owned(),
+                text: text.to_owned(),
+            }
         });
-        let answer = ask_formatter(runner, &project, &Vec::from_iter(fields))?;
+        let answer = ask_formatter(runner, &project, &Vec::from_iter(inputs))?;
+        let answered = read_results(&answer, indexes.len());
 
-        for (number, index) in indexes.into_iter().enumerate() {
-            results[index] = read_result(&answer, number);
+        for (index, result) in indexes.into_iter().zip(answered) {
+            results[index] = result;
 
             if let Ok(formatted) = &results[index] {
                 let (given, mut memory) = (texts[index], runner.memory());
@@ -78,55 +83,73 @@ pub fn format_texts(
     Ok(results)
 }
 
-fn read_result(answer: &MixAnswer, number: usize) -> Result<String, FormatProblem> {
-    let result = |kind: &str| answer.text(&format!("{number}.{kind}"));
+/// What `Aiex.Format` answers for one text.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum FormatOutcome {
+    Formatted(String),
+    NoInput,
+    Refused(String),
+    Unavailable(String),
+}
 
-    if let Some(formatted) = result("formatted") {
-        return Ok(formatted);
-    }
-    if result("no_input").is_some() {
-        return Err(FormatProblem::NoInput);
-    }
-    if let Some(message) = result("refused") {
-        return Err(FormatProblem::Refused(message));
-    }
+/// Returns exactly `count` results, whatever the VM has answered.
+fn read_results(answer: &MixAnswer, count: usize) -> Vec<Result<String, FormatProblem>> {
+    let result = |outcome| match outcome {
+        FormatOutcome::Formatted(text) => Ok(text),
+        FormatOutcome::NoInput => Err(FormatProblem::NoInput),
+        FormatOutcome::Refused(message) => Err(FormatProblem::Refused(message)),
+        FormatOutcome::Unavailable(message) => Err(FormatProblem::Unavailable(message)),
+    };
 
-    let message = result("unavailable")
-        .or_else(|| telling_line(&answer.finished.combined()))
-        .unwrap_or_else(|| "Mix does not start".to_owned());
-    Err(FormatProblem::Unavailable(message))
+    let message = match answer.read_whatever_the_status::<Vec<FormatOutcome>>() {
+        Ok(outcomes) if outcomes.len() == count => {
+            return outcomes.into_iter().map(result).collect();
+        }
+        Ok(_) => "the formatter has left out a text".to_owned(),
+        Err(output) => telling_line(&output).unwrap_or_else(|| "Mix does not start".to_owned()),
+    };
+    vec![Err(FormatProblem::Unavailable(message)); count]
 }
 
 /// Asks the VM of the tests. If the rules need a dependency that only `dev` has, it asks a VM for `dev` instead.
 fn ask_formatter(
     runner: &dyn Runner,
     project: &WorkspacePath,
-    fields: &[String],
+    texts: &[TextToFormat],
 ) -> Result<MixAnswer, Blocked> {
     let needs_dev = runner.memory().formats_in_dev.contains(project);
 
     if !needs_dev {
-        let answer = ask_in_environment(runner, project, "test", fields)?;
-        let complaint = answer.text("0.unavailable").unwrap_or_default();
-        if !ONLY_IN_DEV.iter().any(|words| complaint.contains(words)) {
+        let answer = ask_in_environment(runner, project, "test", texts)?;
+        let lacks_dependency = matches!(
+            read_results(&answer, texts.len()).first(),
+            Some(Err(FormatProblem::Unavailable(complaint))) if ONLY_IN_DEV.iter().any(|words| complaint.contains(words))
+        );
+        if !lacks_dependency {
             return Ok(answer);
         }
         runner.memory().formats_in_dev.insert(project.clone());
     }
 
-    ask_in_environment(runner, project, "dev", fields)
+    ask_in_environment(runner, project, "dev", texts)
 }
 
 fn ask_in_environment(
     runner: &dyn Runner,
     project: &WorkspacePath,
     environment: &str,
-    fields: &[String],
+    texts: &[TextToFormat],
 ) -> Result<MixAnswer, Blocked> {
     // This request has the time of a compile, because a plugin may have to be compiled first.
     let request = MixRequest {
         environment,
-        ..MixRequest::new(project, Verb::Format, fields.to_vec())
+        ..MixRequest::new(
+            project,
+            VmRequest::Format {
+                texts: texts.to_vec(),
+            },
+        )
     };
     let _lock = runner.lock_build(environment)?;
 

@@ -1,4 +1,4 @@
-//! What Mix says that a project consists of: the lines of `Aiex.Layout`.
+//! What Mix says that a project consists of: the answer of `Aiex.Layout`.
 
 use std::{
     collections::BTreeSet,
@@ -31,36 +31,44 @@ pub struct Layout {
     compiled: BTreeSet<String>,
 }
 
+/// The answer of `Aiex.Layout`. Its paths are absolute, and [`Layout`] describes its fields.
+#[derive(serde::Deserialize)]
+pub(crate) struct ListedLayout {
+    can_record: bool,
+    why_plain: Option<String>,
+    toolchain: String,
+    settings: String,
+    applications: Vec<String>,
+    edited: Vec<String>,
+    directories: Vec<PathBuf>,
+    compiled: Vec<PathBuf>,
+    tests: Vec<PathBuf>,
+}
+
 impl Layout {
     /// `root` is where the VM sees the workspace.
-    pub fn read(lines: &str, root: &Path) -> Self {
-        let mut layout = Self::default();
-        for (kind, value) in lines.lines().filter_map(|it| it.split_once('\t')) {
-            let path = || {
-                Some(
-                    Path::new(value)
-                        .strip_prefix(root)
-                        .ok()?
-                        .to_str()?
-                        .to_owned(),
-                )
-            };
-            match kind {
-                "records" => layout.can_record = value == "true",
-                "why_plain" if !value.is_empty() => layout.why_plain = Some(value.to_owned()),
-                "toolchain" => layout.toolchain += value,
-                "setting" => layout.settings += value,
-                "application" => layout.applications.push(value.to_owned()),
-                "edited" => layout.edited.push(value.to_owned()),
-                "directory" if path().is_none() => layout.outside_directories.push(value.into()),
-                "test" if path().is_none() => layout.outside_test = Some(value.into()),
-                "directory" => layout.directories.extend(path()),
-                "compiled" => layout.compiled.extend(path()),
-                "test" => layout.tests.extend(path()),
-                _ => {}
-            }
+    pub(crate) fn new(listed: ListedLayout, root: &Path) -> Self {
+        let inside = |path: &PathBuf| Some(path.strip_prefix(root).ok()?.to_str()?.to_owned());
+        let is_outside = |path: &&PathBuf| inside(path).is_none();
+
+        Self {
+            can_record: listed.can_record,
+            why_plain: listed.why_plain,
+            toolchain: listed.toolchain,
+            settings: listed.settings,
+            applications: listed.applications,
+            edited: listed.edited,
+            directories: listed.directories.iter().filter_map(inside).collect(),
+            compiled: listed.compiled.iter().filter_map(inside).collect(),
+            tests: listed.tests.iter().filter_map(inside).collect(),
+            outside_directories: listed
+                .directories
+                .iter()
+                .filter(is_outside)
+                .cloned()
+                .collect(),
+            outside_test: listed.tests.iter().find(is_outside).cloned(),
         }
-        layout
     }
 
     pub(crate) fn is_code(&self, path: &str) -> bool {

@@ -28,6 +28,7 @@ pub mod selection;
 mod state_files;
 mod steps;
 mod suite;
+mod suite_failure;
 pub mod suite_report;
 pub mod suite_request;
 mod syntax_check_trait;
@@ -37,6 +38,8 @@ pub mod test_id;
 pub mod test_map;
 mod test_options;
 mod verify;
+mod vm_message;
+mod vm_request;
 pub mod warnings;
 
 pub use attempt::changed_texts;
@@ -48,9 +51,11 @@ pub use request::{Caller, Deadline, VerdictRequest};
 pub use runner::{CopyKind, Runner, VerdictSettings, with_offers};
 pub use state_files::TEST_MAPS;
 pub use steps::{checks::required_step, migrations::rehearse_history, *};
+pub use suite_failure::SuiteFailure;
 pub use syntax_check_trait::{SyntaxCheck, SyntaxProblem};
 pub use test_options::{Echo, TestOptions};
 pub use verify::{VerifiedTree, has_no_objection, has_steps_for, verify};
+pub use vm_request::{CompileRequest, MigrationsRequest, TextToFormat, VmRequest};
 
 /// A file's text before and after a change.
 pub type FileChange = aiex_contract::FileChange<String>;

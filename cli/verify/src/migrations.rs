@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{step, tally::counted, unchecked_step};
 pub use hazard::Hazard;
-pub use judge::{RehearsalInputs, judge};
+pub use judge::{RehearsalInputs, SelectedColumn, judge};
 
 const NOT_COVERED: &str = "duration and your real data were not checked";
 

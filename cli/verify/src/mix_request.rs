@@ -4,17 +4,24 @@ use std::{sync::Arc, time::Duration};
 
 use aiex_project::WorkspacePath;
 use aiex_sandbox::Finished;
+use serde::de::DeserializeOwned;
 
 use crate::{
+    VmRequest,
     blame::SuiteRun,
-    project_vm::{PROGRESS, Verb, VmStatus},
+    project_vm::{PROGRESS, VmStatus},
+    suite_failure,
     suite_report::SuiteReport,
     suite_request::SuiteRequest,
-    tally::Tally,
+    tally::{self, Tally},
+    vm_message,
 };
 
 /// The time for compiling all the projects of one change.
 pub const COMPILE_LIMIT: Duration = Duration::from_secs(300);
+
+/// The file in which `Aiex.Message` leaves the answer.
+const ANSWER_FILE: &str = "answer.json";
 
 /// One request to Mix.
 #[derive(Debug)]
@@ -22,8 +29,7 @@ pub struct MixRequest<'r> {
     /// The directory in which Mix runs.
     pub project: &'r WorkspacePath,
     pub environment: &'r str,
-    pub verb: Verb,
-    pub fields: Vec<String>,
+    pub body: VmRequest,
     pub limit: Duration,
 }
 
@@ -52,12 +58,11 @@ pub trait ResultFiles: Send + Sync {
 
 impl<'r> MixRequest<'r> {
     /// Returns a request in the `test` environment that has the time to compile the project.
-    pub(crate) const fn new(project: &'r WorkspacePath, verb: Verb, fields: Vec<String>) -> Self {
+    pub(crate) const fn new(project: &'r WorkspacePath, body: VmRequest) -> Self {
         Self {
             project,
             environment: "test",
-            verb,
-            fields,
+            body,
             limit: COMPILE_LIMIT,
         }
     }
@@ -66,13 +71,37 @@ impl<'r> MixRequest<'r> {
     pub fn suite(project: &'r WorkspacePath, request: &SuiteRequest) -> Self {
         Self {
             limit: request.limit,
-            ..Self::new(project, Verb::Suite, request.fields())
+            ..Self::new(project, VmRequest::Suite(request.clone()))
         }
     }
 }
 
 impl MixAnswer {
-    /// Returns the text of one result file.
+    /// Returns the typed answer of a request that has succeeded.
+    ///
+    /// # Errors
+    /// Returns a text that tells what went wrong: the VM's output, and why its answer cannot be read.
+    pub fn read<T: DeserializeOwned>(&self) -> Result<T, String> {
+        if self.status != VmStatus::Ok {
+            return Err(self.finished.combined());
+        }
+        self.read_whatever_the_status()
+    }
+
+    /// Returns the typed answer, which some requests also give when they fail.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn read_whatever_the_status<T: DeserializeOwned>(&self) -> Result<T, String> {
+        let Some(text) = self.text(ANSWER_FILE) else {
+            return Err(self.finished.combined());
+        };
+
+        vm_message::decode(&text)
+            .map_err(|why| format!("** (Aiex) the VM's answer cannot be read: {why}"))
+    }
+
+    /// Returns the text of one of the results that are written line by line, so that they survive a killed VM.
     pub fn text(&self, name: &str) -> Option<String> {
         self.results.text(name)
     }
@@ -87,33 +116,51 @@ impl MixAnswer {
         Tally::read(&self.text("tests").unwrap_or_default())
     }
 
-    /// Returns what became of each test file in a run of `mix test`.
+    /// Returns what became of each test file in a run of `mix test`. No file has finished in a run that is not understood.
     pub(crate) fn suite_report(&self) -> SuiteReport {
-        SuiteReport::read(&self.text("files").unwrap_or_default())
+        self.understood_report().unwrap_or_default()
     }
 
     /// Returns the outcome of a run of `mix test`.
     pub fn suite_run(&self) -> SuiteRun {
-        let mut tally = self.tally();
+        let (report, status, not_understood) = match self.understood_report() {
+            Ok(report) => (report, self.status, None),
+            Err(why) => (SuiteReport::default(), VmStatus::Ended, Some(why)),
+        };
 
         // It is chance which tests finish before a run breaks off, so only whole files may decide a verdict.
-        if !self.status.goes_on() && !self.finished.timed_out {
-            let finished_files = self.suite_report().files;
+        let mut tally = self.tally();
+        if !status.goes_on() && !self.finished.timed_out {
             tally.0.retain(|test| {
                 let file = test.id.file.as_ref();
-                file.is_some_and(|file| finished_files.contains_key(file))
+                file.is_some_and(|file| report.files.contains_key(file))
             });
         }
 
         let printed = self.finished.combined();
         let lines = printed.lines().filter(|line| !line.starts_with(PROGRESS));
+        let output = Vec::from_iter(lines).join("\n");
 
         SuiteRun {
-            status: self.status,
+            status,
             timed_out: self.finished.timed_out,
-            output: Vec::from_iter(lines).join("\n"),
-            was_slowed: self.text("slowed").is_some(),
+            suite_failures: suite_failure::with_warnings(report.failures, &output),
+            not_understood,
+            output,
+            was_slowed: report.was_slowed,
             tally,
+        }
+    }
+
+    fn understood_report(&self) -> Result<SuiteReport, String> {
+        tally::check_lines(&self.text("tests").unwrap_or_default())?;
+
+        match self.text(ANSWER_FILE) {
+            Some(text) => vm_message::decode(&text)
+                .map_err(|why| format!("the VM's answer cannot be read: {why}")),
+            None if self.status.goes_on() => Err("the VM has given no answer".to_owned()),
+            // The run broke off, and its status says so.
+            None => Ok(SuiteReport::default()),
         }
     }
 }

@@ -153,26 +153,52 @@ impl Blocked {
     }
 }
 
+/// Something that project code has asked of the machine, as `Aiex.Needs` notes it.
+#[derive(PartialEq, Eq, PartialOrd, Ord, serde::Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum MachineNeed {
+    /// A connection to this host and port has failed.
+    Connect(String, String),
+    /// A repo's database has this host and port.
+    Database(String, String),
+    /// This repo could not get a database of its own.
+    OwnDatabase(String),
+    Program(String),
+    Socket(String),
+    Variable(String),
+}
+
+/// Needs only explain a failure, so a line that cannot be read decides nothing, and is left out.
+fn read_needs(lines: &str) -> impl Iterator<Item = MachineNeed> {
+    lines.lines().flat_map(crate::vm_message::decode)
+}
+
 /// Explains a failed run by the lines of `Aiex.Needs` and by its output; `None` when nothing was amiss.
 pub fn explain(needs: &str, output: &str, machine: &dyn HostMachine) -> Option<Blocked> {
-    let lines: BTreeSet<&str> = needs.lines().collect();
+    let needs = BTreeSet::from_iter(read_needs(needs));
     let mut found: Vec<Blocked> = Vec::new();
-    for line in &lines {
-        found.extend(match line.split('\t').collect::<Vec<_>>()[..] {
-            ["connect", host, port] => {
-                let is_database = lines.contains(format!("database\t{host}\t{port}").as_str());
-                connection(host, port, is_database, machine).map(|it| it.with_signs(&NOT_CONNECTED))
+
+    for need in &needs {
+        found.extend(match need {
+            MachineNeed::Connect(host, port) => {
+                let is_database =
+                    needs.contains(&MachineNeed::Database(host.clone(), port.clone()));
+                connection(host, port, is_database, machine)
+                    .map(|blocked| blocked.with_signs(&NOT_CONNECTED))
             }
-            ["variable", name] => variable(name, output, machine).map(|it| it.with_signs(&[name])),
-            ["program", name] => program(name, machine).map(|it| Blocked {
+            MachineNeed::Variable(name) => {
+                variable(name, output, machine).map(|blocked| blocked.with_signs(&[name]))
+            }
+            MachineNeed::Program(name) => program(name, machine).map(|blocked| Blocked {
                 is_certain: output.contains(name) || output.contains(":enoent"),
-                ..it.with_signs(&[name])
+                ..blocked.with_signs(&[name])
             }),
-            ["socket", path] => Some(socket(path)),
-            ["own_database", repo] => Some(own_database(repo)),
-            _ => None,
+            MachineNeed::Socket(path) => Some(socket(path)),
+            MachineNeed::OwnDatabase(repo) => Some(own_database(repo)),
+            MachineNeed::Database(..) => None,
         });
     }
+
     found.extend(missing_in_shell(output).filter_map(|name| program(name, machine)));
     found.extend(unread_files(output).filter_map(|path| file(path, machine)));
     found.extend(dependencies(output));
@@ -181,12 +207,12 @@ pub fn explain(needs: &str, output: &str, machine: &dyn HostMachine) -> Option<B
 
 /// The variables of the person's shell that a run read and did not get.
 pub fn withheld_variables(needs: &str, machine: &dyn HostMachine) -> Vec<String> {
-    let read = needs
-        .lines()
-        .filter_map(|line| line.strip_prefix("variable\t"));
+    let read = read_needs(needs).filter_map(|need| match need {
+        MachineNeed::Variable(name) => Some(name),
+        _ => None,
+    });
     read.filter(|name| !OF_THE_SHELL.iter().any(|start| name.starts_with(start)))
         .filter(|name| Grant::variable(name).is_ok() && machine.withholds(name))
-        .map(str::to_owned)
         .collect()
 }
 
@@ -443,6 +469,19 @@ mod tests {
         }
     }
 
+    /// Turns lines of a kind and its details, with tabs between them, into the VM's messages.
+    fn messages(needs: &str) -> String {
+        let message = |line: &str| {
+            let body = match Vec::from_iter(line.split('\t'))[..] {
+                [kind, name] => serde_json::json!({kind: name}),
+                [kind, host, port] => serde_json::json!({kind: [host, port]}),
+                _ => line.into(),
+            };
+            serde_json::json!({"version": 1, "body": body}).to_string() + "\n"
+        };
+        needs.lines().map(message).collect()
+    }
+
     /// Needs, output, words of the obstacle, offers, and whether it is certain.
     #[rustfmt::skip]
     const CASES: [(&str, &str, &str, usize, bool); 14] = [
@@ -465,7 +504,7 @@ mod tests {
     #[test]
     fn names_the_cause_and_offers_only_what_is_open() {
         for (needs, output, says, offers, is_certain) in CASES {
-            let found = explain(needs, output, &Laptop).unwrap();
+            let found = explain(&messages(needs), output, &Laptop).unwrap();
             let told = format!("{} {}", found.obstacle.cause, found.obstacle.remedy);
             assert!(told.contains(says), "{needs}: {told}");
             assert_eq!(
@@ -479,6 +518,6 @@ mod tests {
     #[test]
     fn what_the_shell_lacks_too_explains_nothing() {
         let needs = "variable\tUNSET\nvariable\tMIX_DEBUG\nvariable\tKEY\nprogram\tnone\nconnect\tlocalhost\t1\nbroken";
-        assert_eq!(explain(needs, "UNSET is missing", &Laptop), None);
+        assert_eq!(explain(&messages(needs), "UNSET is missing", &Laptop), None);
     }
 }

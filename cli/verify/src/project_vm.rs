@@ -1,4 +1,4 @@
-//! The language of the VM that formats, compiles and tests a project: its scripts, requests and statuses. Runs nothing.
+//! The language of the VM that formats, compiles and tests a project: its scripts and statuses. Runs nothing.
 //!
 //! The other side is the Mix project in `vm/`; see `Mix.Tasks.Aiex.Serve`.
 
@@ -15,66 +15,11 @@ pub const SCRIPT: &str = include_str!(concat!(env!("OUT_DIR"), "/vm.exs"));
 pub const INSTALLED_DOCS: &str = include_str!("../vm/scripts/installed_docs.exs");
 /// Drops the test databases of a worker.
 pub const DROP_DATABASES: &str = include_str!("../vm/scripts/drop_databases.exs");
-/// Begins the lines in which [`Verb::Suite`] says how far it is.
+/// Begins the lines in which [`crate::VmRequest::Suite`] says how far it is.
 pub const PROGRESS: &str = "test file ";
 
 /// For `sh -c`: requests come on descriptor 3, and project code reads an empty standard input.
 pub const REDIRECTION: &str = r#"exec "$@" 3<&0 < /dev/null 2>&1"#;
-
-/// What a VM is asked to do.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verb {
-    /// Compiles the dependencies, and loads what every verdict needs.
-    Prepare,
-    Checkup,
-    Format,
-    Compile,
-    Layout,
-    /// Says what Mix would do with the files that the fields name. It compiles nothing.
-    Roles,
-    Test,
-    /// See [`crate::suite_request::SuiteRequest`].
-    Suite,
-    Migrations,
-    /// The columns that Ecto schemas select.
-    Schemas,
-    /// Without fields, starts the application for it.
-    Evaluate,
-}
-
-impl Verb {
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Prepare => "prepare",
-            Self::Checkup => "checkup",
-            Self::Format => "format",
-            Self::Compile => "compile",
-            Self::Layout => "layout",
-            Self::Roles => "roles",
-            Self::Suite => "suite",
-            Self::Test => "test",
-            Self::Migrations => "migrations",
-            Self::Schemas => "schemas",
-            Self::Evaluate => "evaluate",
-        }
-    }
-
-    /// The request, as packets with a length of four bytes.
-    pub fn request(self, fields: &[String]) -> Vec<u8> {
-        let count = (fields.len() + 1).to_string();
-        let packets = [count.as_str(), self.name()].into_iter();
-        let mut bytes = Vec::new();
-        for packet in packets.chain(fields.iter().map(String::as_str)) {
-            bytes.extend(
-                u32::try_from(packet.len())
-                    .unwrap_or(u32::MAX)
-                    .to_be_bytes(),
-            );
-            bytes.extend(packet.as_bytes());
-        }
-        bytes
-    }
-}
 
 /// How a request ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

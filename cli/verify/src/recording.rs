@@ -1,15 +1,19 @@
 //! From what a VM saw while a test file ran (`Aiex.Recorder`) to the inputs of that file.
 
+mod messages;
+
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     path::Path,
 };
 
+use self::messages::{PartLine, Used};
 use crate::{
     beam::{CompiledCall, CompiledFunction, module_name},
     inputs::{Input, Inputs, SetUpPart},
     is_elixir,
     outside_files::SURROUNDINGS,
+    vm_message,
 };
 
 /// Functions of stores that change nothing. Any other may.
@@ -69,15 +73,15 @@ pub struct RecordedFile {
 
 /// Compiling a test file, or running its modules.
 struct Part {
-    stage: String,
+    stage: usize,
     is_compile: bool,
     /// `None` for what all files depend on.
     path: Option<String>,
-    lines: String,
+    uses: Vec<Used>,
 }
 
 impl<'r> Recording<'r> {
-    /// `result` gives a file that the VM wrote. `None` when one is missing.
+    /// `result` gives a file that the VM wrote. `None` when one is missing or not understood.
     pub fn read(
         now: &'r Inputs,
         root: &'r Path,
@@ -96,15 +100,18 @@ impl<'r> Recording<'r> {
         };
         let mut parts = Vec::new();
         for (number, line) in result("parts")?.lines().enumerate() {
-            match Vec::from_iter(line.splitn(3, '\t'))[..] {
-                ["end", code, _] => run.has_native_code |= code == "native",
-                [stage, kind, path] => parts.push(Part {
-                    stage: stage.to_owned(),
-                    is_compile: kind == "load",
-                    path: run.relative(path),
-                    lines: result(&format!("used.{number}"))?,
+            match vm_message::decode(line).ok()? {
+                PartLine::End { has_native_code } => run.has_native_code |= has_native_code,
+                PartLine::Part {
+                    stage,
+                    is_compile,
+                    file,
+                } => parts.push(Part {
+                    stage,
+                    is_compile,
+                    path: run.relative(&file),
+                    uses: vm_message::decode(&result(&format!("used.{number}"))?).ok()?,
                 }),
-                _ => return None,
             }
         }
         for stage in parts.chunk_by(|one, other| one.stage == other.stage) {
@@ -165,7 +172,7 @@ impl<'r> Recording<'r> {
 
     /// The parts of a stage ran at the same time, so each counts as earlier than the others.
     fn add_stage(&mut self, parts: &[Part]) {
-        let mut seen = Vec::from_iter(parts.iter().map(|part| self.seen(&part.lines)));
+        let mut seen = Vec::from_iter(parts.iter().map(|part| self.seen(&part.uses)));
         let is_data = |input: &&Input| match input {
             Input::File(path) => !is_elixir(path) && self.now.files.contains_key(path),
             Input::IgnoredFile(_) => self.now.hash(input) != 0,
@@ -177,17 +184,17 @@ impl<'r> Recording<'r> {
         if parts.len() > 1 {
             self.earlier.extend(seen.iter().flatten().cloned());
             for (part, used) in parts.iter().zip(&mut seen) {
-                self.add_kept(&part.lines, used);
+                self.add_kept(&part.uses, used);
             }
         }
         for (part, mut used) in parts.iter().zip(seen) {
             let Some(path) = &part.path else {
-                self.add_bystanding(&part.lines, &mut used);
+                self.add_bystanding(&part.uses, &mut used);
                 self.common.extend(used);
                 continue;
             };
-            self.add_kept(&part.lines, &mut used);
-            self.add_bystanding(&part.lines, &mut used);
+            self.add_kept(&part.uses, &mut used);
+            self.add_bystanding(&part.uses, &mut used);
             self.earlier.extend(used.iter().cloned());
             used.insert(Input::File(path.clone()));
             if part.is_compile {
@@ -196,11 +203,10 @@ impl<'r> Recording<'r> {
                     .or_default()
                     .extend(used.iter().cloned());
             }
-            let called = Vec::from_iter(
-                part.lines
-                    .lines()
-                    .filter_map(|line| self.relative(line.strip_prefix("defined\t")?)),
-            );
+            let called = Vec::from_iter(part.uses.iter().filter_map(|entry| match entry {
+                Used::Defined(file) => self.relative(file),
+                _ => None,
+            }));
             let file = self.files.entry(path.clone()).or_default();
             file.own.extend(used);
             file.called.extend(called);
@@ -210,12 +216,11 @@ impl<'r> Recording<'r> {
 
     /// What a server ran to which the part sent nothing. That may still fail its tests, but they have neither given it a
     /// value nor got one. So this comes after [`Self::add_kept`], or one server would tie all concurrent files together.
-    fn add_bystanding(&self, lines: &str, used: &mut BTreeSet<Input>) {
-        for fields in lines
-            .lines()
-            .filter_map(|line| line.strip_prefix("beside\t"))
-        {
-            self.add_functions(fields, used);
+    fn add_bystanding(&self, uses: &[Used], used: &mut BTreeSet<Input>) {
+        for entry in uses {
+            if let Used::Beside(module, function) = entry {
+                self.add_function(module, function, used);
+            }
         }
     }
 
@@ -229,20 +234,25 @@ impl<'r> Recording<'r> {
         )
     }
 
-    fn seen(&self, lines: &str) -> BTreeSet<Input> {
+    fn seen(&self, uses: &[Used]) -> BTreeSet<Input> {
         let mut seen = BTreeSet::new();
-        for (kind, value) in lines.lines().filter_map(|it| it.split_once('\t')) {
-            match kind {
-                "ran" => self.add_functions(value, &mut seen),
-                "exports" => seen.extend([asked_export(value)]),
-                "docs" => seen.extend([Input::Docs(module_name(value))]),
-                "module" => seen.extend([Input::Module(module_name(value))]),
-                "exists" => seen.extend([Input::Exists(module_name(value))]),
-                "modules" => seen.extend([Input::Modules]),
-                "file" | "defined" => self.add_path(value, Input::File, &mut seen),
-                "directory" => self.add_path(value, Input::Directory, &mut seen),
-                "unseen" => seen.extend([Input::OtherFiles]),
-                _ => {}
+
+        for entry in uses {
+            match entry {
+                Used::Ran(module, function) => self.add_function(module, function, &mut seen),
+                Used::Exported(module, function) => seen.extend([asked_export(module, function)]),
+                Used::Exports(module) => seen.extend([Input::Exports(module_name(module))]),
+                Used::Docs(module) => seen.extend([Input::Docs(module_name(module))]),
+                Used::Module(module) => seen.extend([Input::Module(module_name(module))]),
+                Used::Exists(module) => seen.extend([Input::Exists(module_name(module))]),
+                Used::Modules(_) => seen.extend([Input::Modules]),
+                Used::File(path) | Used::Defined(path) => {
+                    self.add_path(path, Input::File, &mut seen);
+                }
+                Used::Directory(path) => self.add_path(path, Input::Directory, &mut seen),
+                Used::Unseen(_) => seen.extend([Input::OtherFiles]),
+                // These are added later, by `add_bystanding` and `add_kept`.
+                Used::Beside(..) | Used::Kept(_) => {}
             }
         }
         seen
@@ -287,9 +297,8 @@ impl<'r> Recording<'r> {
         }
     }
 
-    fn add_functions(&self, fields: &str, seen: &mut BTreeSet<Input>) {
-        let mut fields = fields.split('\t');
-        let module = module_name(fields.next().unwrap_or_default());
+    fn add_function(&self, atom: &str, function: &str, seen: &mut BTreeSet<Input>) {
+        let module = module_name(atom);
         let Some(compiled) = self.now.modules.get(&module).filter(|it| !it.is_opaque) else {
             return seen.extend([Input::Module(module)]);
         };
@@ -303,31 +312,27 @@ impl<'r> Recording<'r> {
                 .filter(|it| it.is_inlined)
                 .map(input),
         );
-        for field in fields {
-            match source_function(field) {
-                Some(("__info__" | "module_info", _)) => {
-                    seen.insert(Input::Exports(module.clone()));
-                    seen.extend(self.now.function(&module, "__struct__", 0).map(input));
-                }
-                Some(("behaviour_info", 1)) => seen.extend([Input::Declarations(module.clone())]),
-                named => {
-                    let function =
-                        named.and_then(|(name, arity)| self.now.function(&module, name, arity));
-                    seen.insert(function.map_or_else(|| Input::Module(module.clone()), input));
-                }
+        match source_function(function) {
+            Some(("__info__" | "module_info", _)) => {
+                seen.insert(Input::Exports(module.clone()));
+                seen.extend(self.now.function(&module, "__struct__", 0).map(input));
+            }
+            Some(("behaviour_info", 1)) => seen.extend([Input::Declarations(module.clone())]),
+            named => {
+                let function =
+                    named.and_then(|(name, arity)| self.now.function(&module, name, arity));
+                seen.insert(function.map_or_else(|| Input::Module(module.clone()), input));
             }
         }
     }
 
     /// A file that left a store changed may have put anything there that it computed, through any wrapper. The VM says
     /// which kinds of store have changed, and the functions that ran say which modules use them.
-    fn add_kept(&mut self, lines: &str, own: &mut BTreeSet<Input>) {
-        let changed = BTreeSet::from_iter(
-            lines
-                .lines()
-                .filter_map(|line| line.strip_prefix("kept\t"))
-                .map(module_name),
-        );
+    fn add_kept(&mut self, uses: &[Used], own: &mut BTreeSet<Input>) {
+        let changed = BTreeSet::from_iter(uses.iter().filter_map(|entry| match entry {
+            Used::Kept(store) => Some(module_name(store)),
+            _ => None,
+        }));
         let mut read = BTreeSet::new();
         let mut written = BTreeSet::new();
         for input in own.iter() {
@@ -403,9 +408,8 @@ impl<'r> Recording<'r> {
     }
 }
 
-/// `fields` are a module and `NAME/ARITY`. What only the compiler defines is in no source, so all exports stand for it.
-fn asked_export(fields: &str) -> Input {
-    let (atom, function) = fields.split_once('\t').unwrap_or((fields, ""));
+/// `function` is `NAME/ARITY`. What only the compiler defines is in no source, so all exports stand for it.
+fn asked_export(atom: &str, function: &str) -> Input {
     let is_in_source = |name: &str| {
         !name.starts_with("MACRO-")
             && !["__info__", "module_info", "behaviour_info"].contains(&name)

@@ -12,7 +12,7 @@ use std::{
 use aiex_project::{WorkspacePath, clock::unique_name};
 
 use crate::{
-    MixAnswer, MixRequest, TEST_MAPS,
+    MixAnswer, MixRequest, TEST_MAPS, VmRequest,
     attempt::Attempt,
     beam::CompiledModule,
     inputs::{Inputs, MachineSetUp},
@@ -20,7 +20,6 @@ use crate::{
     layout::{Layout, is_build_file},
     obstacles::Blocked,
     outside_files::OutsideFiles,
-    project_vm::{Verb, VmStatus},
     recording::Recording,
     state_files::{file_name, save},
     suite_report::{FileOutcome, SuiteReport},
@@ -58,20 +57,12 @@ impl<'s> Suite<'s> {
     pub(crate) fn load(attempt: &'s Attempt<'s>, project: &WorkspacePath) -> Result<Self, Blocked> {
         let runner = attempt.runner;
 
-        let answer = runner.ask_mix(&MixRequest::new(project, Verb::Layout, Vec::new()))?;
-        let Some(lines) = answer
-            .text("layout")
-            .filter(|_| answer.status == VmStatus::Ok)
-        else {
-            let output = answer.finished.combined();
-            return Err(Blocked::unexplained(
-                "Mix does not list the tests",
-                &output,
-                None,
-            ));
-        };
+        let answer = runner.ask_mix(&MixRequest::new(project, VmRequest::Layout))?;
+        let listed = answer
+            .read()
+            .map_err(|output| Blocked::unexplained("Mix does not list the tests", &output, None))?;
 
-        let mut layout = Layout::read(&lines, &runner.root_in_vm());
+        let mut layout = Layout::new(listed, &runner.root_in_vm());
         layout.tests.retain(|path| {
             let place = runner.root().location().join(path);
             runner.file_rules().check_read(&place).is_ok()

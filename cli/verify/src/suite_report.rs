@@ -1,9 +1,14 @@
-//! What became of the test files of one `mix test`: the lines of `Aiex.SuiteFiles`.
+//! What became of the test files of one `mix test`: the answer of `Aiex.Suite`.
 
 use std::collections::BTreeMap;
 
+use serde::Deserialize;
+
+use crate::SuiteFailure;
+
 /// A file that did not finish has none.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(tag = "state", rename_all = "snake_case")]
 pub enum FileOutcome {
     Passed {
         duration_ms: u64,
@@ -17,37 +22,18 @@ pub enum FileOutcome {
     LeftOut,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Deserialize)]
 pub struct SuiteReport {
     /// Relative to the Mix project.
     pub files: BTreeMap<String, FileOutcome>,
     /// The option of `mix test` with which nothing is recorded.
     pub unrecorded_by: Option<String>,
+    pub(crate) failures: Vec<SuiteFailure>,
+    /// Recording has slowed a loop of an async test.
+    pub(crate) was_slowed: bool,
 }
 
 impl SuiteReport {
-    pub fn read(lines: &str) -> Self {
-        let mut report = Self::default();
-        for line in lines.lines() {
-            let [word, duration_ms, subject] = Vec::from_iter(line.splitn(3, '\t'))[..] else {
-                continue;
-            };
-            let outcome = match (word, duration_ms.parse()) {
-                ("passed", Ok(duration_ms)) => FileOutcome::Passed { duration_ms },
-                ("failed", Ok(duration_ms)) => FileOutcome::Failed { duration_ms },
-                ("ran", _) => FileOutcome::Ran,
-                ("left_out", _) => FileOutcome::LeftOut,
-                ("unrecorded", _) => {
-                    report.unrecorded_by = Some(subject.to_owned());
-                    continue;
-                }
-                _ => continue,
-            };
-            report.files.insert(subject.to_owned(), outcome);
-        }
-        report
-    }
-
     pub fn left_out(&self) -> usize {
         self.files
             .values()

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-const FILE: &str = "file ";
-const ARGUMENT: &str = "argument ";
+use serde::{Serialize, Serializer};
+
 /// A run that may be killed writes its records so long before, or a fifth of its limit if that is less.
 const REPORT_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// Paths are relative to the Mix project.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default, Serialize)]
 pub struct SuiteRequest {
     /// Of the files that Mix would run, only these do; empty for all.
     pub files: Vec<String>,
@@ -30,50 +30,19 @@ pub struct SuiteRequest {
     pub is_extra: bool,
     /// Prints [`crate::project_vm::PROGRESS`] lines.
     pub shows_progress: bool,
+    #[serde(rename = "report_after_ms", serialize_with = "time_to_report")]
     pub limit: Duration,
 }
 
 impl SuiteRequest {
-    /// Each is a word, and mostly a value behind it.
-    pub fn fields(&self) -> Vec<String> {
-        let report_after = self.limit - REPORT_TIME_MAX.min(self.limit / 5);
-        let mut fields = vec![format!("report_after_ms {}", report_after.as_millis())];
-        fields.extend(
-            self.arguments
-                .iter()
-                .map(|word| format!("{ARGUMENT}{word}")),
-        );
-        fields.extend(self.files.iter().map(|path| format!("{FILE}{path}")));
-        fields.extend(
-            self.excluded_tests
-                .iter()
-                .map(|name| format!("exclude {name}")),
-        );
-        fields.extend(self.seed.map(|seed| format!("seed {seed}")));
-        fields.extend(
-            self.partition
-                .iter()
-                .map(|number| format!("partition {number}")),
-        );
-        fields.extend(self.token.iter().map(|token| format!("record {token}")));
-        fields.extend(
-            self.kept
-                .iter()
-                .map(|(path, token)| format!("kept {token} {path}")),
-        );
-        fields.extend(self.is_extra.then(|| "extra".to_owned()));
-        fields.extend(self.in_order.then(|| "in_order".to_owned()));
-        fields.extend(self.shows_progress.then(|| "progress".to_owned()));
-        fields
-    }
-
-    /// The command that such fields stand for.
-    pub fn command(fields: &[String]) -> String {
-        let words = fields.iter().filter_map(|field| {
-            field
-                .strip_prefix(ARGUMENT)
-                .or_else(|| field.strip_prefix(FILE))
-        });
+    /// Returns the command that this request stands for.
+    pub(crate) fn command(&self) -> String {
+        let words = self.arguments.iter().chain(&self.files).map(String::as_str);
         Vec::from_iter(["mix test"].into_iter().chain(words)).join(" ")
     }
+}
+
+fn time_to_report<S: Serializer>(limit: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
+    let report_after = limit.saturating_sub(REPORT_TIME_MAX.min(*limit / 5));
+    serializer.serialize_u128(report_after.as_millis())
 }

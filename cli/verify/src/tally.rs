@@ -4,14 +4,47 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
-use crate::test_id::TestId;
+use crate::{test_id::TestId, vm_message::VERSION};
 
-/// One line of `Aiex.ResultLines`. Lines with other events say nothing about a result.
+/// One line of `Aiex.ResultLines`.
 #[derive(Deserialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
 enum ResultLine {
     Test(TalliedTest),
     Module(ModuleFailure),
+    Started {
+        version: u32,
+    },
+    Finished,
+    /// ExUnit has sent an event that the formatter does not know.
+    Unknown {
+        message: String,
+    },
+}
+
+/// Checks that all result lines are understood. An unknown line may tell of a failure, so such a run must not pass.
+///
+/// # Errors
+/// Says what is not understood.
+pub fn check_lines(lines: &str) -> Result<(), String> {
+    // A dying VM may leave half a line at the end. Its status shows that the run broke off.
+    let whole_lines = lines
+        .split_inclusive('\n')
+        .filter(|line| line.ends_with('\n'));
+
+    for line in whole_lines {
+        match serde_json::from_str(line) {
+            Ok(ResultLine::Started { version }) if version != VERSION => {
+                return Err(format!("the results have the unknown version {version}"));
+            }
+            Ok(ResultLine::Unknown { message }) => {
+                return Err(format!("ExUnit has sent the unknown event {message}"));
+            }
+            Ok(_known) => {}
+            Err(error) => return Err(format!("a result cannot be read: {error}")),
+        }
+    }
+    Ok(())
 }
 
 /// A failure of a module's `setup_all`, or of an `on_exit` that it registered. It follows the lines of the module's tests.
@@ -71,6 +104,7 @@ impl Tally {
             match line {
                 ResultLine::Test(test) => tally.0.push(test),
                 ResultLine::Module(failure) => tally.add_module_failure(&failure),
+                ResultLine::Started { .. } | ResultLine::Finished | ResultLine::Unknown { .. } => {}
             }
         }
 

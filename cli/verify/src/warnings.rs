@@ -60,7 +60,7 @@ const HARMLESS: [&str; 4] = [
 ];
 
 /// One warning.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize)]
 pub struct CompilerWarning {
     /// Relative to the workspace.
     pub file: String,
@@ -69,6 +69,14 @@ pub struct CompilerWarning {
 }
 
 impl CompilerWarning {
+    /// Makes the file of a warning from the VM relative to `root`, and cuts a long message.
+    pub(crate) fn shorten(&mut self, root: &Path) {
+        if let Ok(inside) = Path::new(&self.file).strip_prefix(root) {
+            self.file = inside.to_string_lossy().into_owned();
+        }
+        self.message = clip(std::mem::take(&mut self.message), MESSAGE_BYTES_MAX);
+    }
+
     /// Says whether the code it is about fails when it runs.
     pub fn breaks(&self) -> bool {
         self.leads_nowhere() || self.unkept().is_some() || self.raises()

@@ -318,3 +318,39 @@ fn without_elixirs_private_parts_the_plain_mix_test_decides_on_every_elixir() {
     let (verdict, _ran) = change(&project, LIB, "@rate 7", "@rate 8");
     check(&verdict, "failed", "test/a_test.exs");
 }
+
+#[test]
+fn an_old_failure_does_not_hide_a_newly_missed_threshold_on_every_elixir() {
+    let project = shop(None, &[("a", "Shop.rate()"), ("old", "flunk()")]);
+    project.put(
+        LIB,
+        "defmodule Shop do\n  def rate, do: 7\n  def at_start, do: Shop.rate()\nend\n",
+    );
+    configure(
+        &project,
+        "aliases: [test: \"test --cover\"], test_coverage: [summary: [threshold: 45]]",
+    );
+    check(&change(&project, LIB, "7", "8").0, "passed", "not counted");
+
+    let untested = "  def a, do: 1\n  def b, do: 2\n  def c, do: 3\n  def rate";
+    let (verdict, _ran) = change(&project, LIB, "  def rate", untested);
+    check(
+        &verdict,
+        "failed",
+        "newly failing (1):\n  the suite misses its coverage threshold",
+    );
+}
+
+#[test]
+fn an_unknown_event_of_ex_unit_is_no_pass() {
+    let send = "for pid <- Process.list(), {_, keys} <- [Process.info(pid, :dictionary)], \
+        keys[:\"$initial_call\"] == {Aiex.ResultLines, :init, 1}, do: GenServer.cast(pid, {:test_retried, 1})";
+    let project = shop(None, &[("a", send)]);
+
+    let (verdict, _ran) = change(&project, LIB, "other1", "other2");
+    let cause = verdict.obstacle().map(|obstacle| obstacle.cause.clone());
+    assert!(
+        cause.is_some_and(|cause| cause.contains("unknown event {:test_retried")),
+        "{verdict:?}"
+    );
+}

@@ -26,6 +26,12 @@ fn run(words: &str) -> SuiteRun {
         timed_out: words == "late",
         output,
         was_slowed: words.contains("traced"),
+        suite_failures: Vec::from_iter(
+            words
+                .contains("uncovered")
+                .then_some(SuiteFailure::CoverageThreshold),
+        ),
+        not_understood: words.contains("garbled").then(String::new),
         tally: Tally::read(&Vec::from_iter(lines).join("\n")),
     }
 }
@@ -95,6 +101,11 @@ fn ruling(setting: &str, runs: &str) -> String {
 fn a_failure_counts_unless_the_base_has_it() {
     for (setting, runs, expected) in [
         ("", "a:ok", "holds"),
+        ("", "a:ok garbled", "unchecked"),
+        ("", "a:ok uncovered, 0=a:ok", "fails newly"),
+        ("", "a:ok uncovered, 0=a:ok uncovered", "holds old"),
+        ("", "a:red uncovered, 0=a:red, 0=a:red", "fails newly old"),
+        ("all", "a:ok uncovered", "fails required"),
         ("", "a:red, 0=a:red", "holds old"),
         ("", "a:red, 0=a:ok, now=a:red", "fails newly"),
         ("", "a:red, 0=a:crash, now=a:red", "fails newly"),

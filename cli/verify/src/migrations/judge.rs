@@ -26,8 +26,17 @@ pub struct RehearsalInputs<'i> {
     /// The migrations that must be accounted for.
     pub wanted: &'i BTreeMap<String, MigrationChange>,
     pub source: &'i dyn Fn(&str) -> String,
-    /// The lines of `Aiex.Migrations.schemas` before the change, if that compiles. Asked only when something was removed.
-    pub selected_before: &'i dyn Fn() -> Option<String>,
+    /// The columns that Ecto schemas selected before the change, if that compiles. Asked only when something was removed.
+    pub selected_before: &'i dyn Fn() -> Option<Vec<SelectedColumn>>,
+}
+
+/// A column that an Ecto schema selects.
+#[derive(Debug, Clone, serde::Deserialize)]
+pub struct SelectedColumn {
+    module: String,
+    prefix: Option<String>,
+    table: String,
+    column: String,
 }
 
 struct MigrationJudge<'i> {

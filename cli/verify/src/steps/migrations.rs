@@ -7,12 +7,12 @@ use aiex_contract::{MIGRATIONS_STEP, Obstacle, VerdictStep};
 use aiex_project::{WorkspacePath, clock::Stopwatch};
 
 use crate::{
-    CopyKind, FileChange, MixRequest, Runner, VerdictPurpose,
+    CopyKind, FileChange, MigrationsRequest, MixRequest, Runner, VerdictPurpose, VmRequest,
     attempt::{Attempt, within},
     is_compiled,
+    migrations::SelectedColumn,
     migrations::{MigrationChange, Rehearsal, RehearsalInputs, is_migration, judge},
     obstacles::{self, Blocked},
-    project_vm::{Verb, VmStatus},
     telling_line, unchecked_step, with_offers,
 };
 
@@ -191,14 +191,17 @@ fn rehearse(
     unreleased: Option<&[FileChange]>,
 ) -> Result<Rehearsal, Blocked> {
     let limit = runner.settings().tests_limit;
-    let fields = match unreleased {
-        Some(unreleased) => request_fields(project, wanted, unreleased),
-        None => vec!["history".to_owned()],
+    let migrations = match unreleased {
+        Some(unreleased) => request_for(project, wanted, unreleased),
+        None => MigrationsRequest {
+            is_history: true,
+            ..MigrationsRequest::default()
+        },
     };
 
     let answer = runner.ask_mix(&MixRequest {
         limit,
-        ..MixRequest::new(project, Verb::Migrations, fields)
+        ..MixRequest::new(project, VmRequest::Migrations(migrations))
     })?;
     if answer.finished.timed_out {
         return Err(Blocked::tests_out_of_time(
@@ -210,13 +213,10 @@ fn rehearse(
     let output = answer.finished.combined();
     let obstacle = obstacles::explain(&answer.needs(), &output, runner.machine())
         .filter(|blocked| blocked.is_certain);
-    let Some(events) = answer
-        .text("migrations")
-        .filter(|_| answer.status == VmStatus::Ok)
-    else {
+    let RehearsalAnswer { events } = answer.read().map_err(|output| {
         let why = telling_line(&output).unwrap_or_else(|| answer.finished.end());
-        return Err(obstacle.unwrap_or_else(|| not_rehearsed(&why)));
-    };
+        obstacle.clone().unwrap_or_else(|| not_rehearsed(&why))
+    })?;
 
     let selected_before = LazyCell::new(|| columns_selected_before(runner, project, unreleased?));
     let inputs = RehearsalInputs {
@@ -238,22 +238,22 @@ fn columns_selected_before(
     runner: &dyn Runner,
     project: &WorkspacePath,
     unreleased: &[FileChange],
-) -> Option<String> {
+) -> Option<Vec<SelectedColumn>> {
     let request = MixRequest {
         limit: runner.settings().tests_limit,
-        ..MixRequest::new(project, Verb::Schemas, Vec::new())
+        ..MixRequest::new(project, VmRequest::Schemas)
     };
 
     let mut paths = unreleased.iter().map(|change| &change.path);
     if !paths.any(|path| path.ends_with(".ex") || path.contains("config/")) {
-        return runner.ask_mix(&request).ok()?.text("schemas");
+        return runner.ask_mix(&request).ok()?.read().ok();
     }
 
     let released = BaseTree::before(unreleased);
     let copy = runner
         .copy(CopyKind::Earlier, released.without_work.first()?)
         .ok()?;
-    copy.ask_mix(&request).ok()?.text("schemas")
+    copy.ask_mix(&request).ok()?.read().ok()
 }
 
 fn not_rehearsed(why: &str) -> Blocked {
@@ -263,25 +263,27 @@ fn not_rehearsed(why: &str) -> Blocked {
     )
 }
 
-/// Returns the request's fields as `Aiex.Migrations` reads them.
-fn request_fields(
+/// The answer of `Aiex.Migrations`.
+#[derive(serde::Deserialize)]
+struct RehearsalAnswer {
+    /// Each line is one event, as JSON.
+    events: String,
+}
+
+fn request_for(
     project: &WorkspacePath,
     wanted: &WantedMigrations,
     unreleased: &[FileChange],
-) -> Vec<String> {
-    let mut fields = Vec::new();
+) -> MigrationsRequest {
+    let mut request = MigrationsRequest::default();
 
     for (path, change) in wanted {
-        let kind = if *change == MigrationChange::New {
-            "new"
+        let files = if *change == MigrationChange::New {
+            &mut request.new
         } else {
-            "edited"
+            &mut request.edited
         };
-        fields.extend(
-            within(project, [path])
-                .iter()
-                .map(|file| format!("{kind} {file}")),
-        );
+        files.extend(within(project, [path]));
     }
 
     for dump in unreleased
@@ -289,11 +291,9 @@ fn request_fields(
         .filter(|change| change.path.ends_with(".sql"))
     {
         let released = dump.before.as_deref().unwrap_or_default();
-        fields.extend(
-            within(project, [&dump.path])
-                .iter()
-                .map(|file| format!("dump {file}\0{released}")),
-        );
+        for file in within(project, [&dump.path]) {
+            request.dumps.insert(file, released.to_owned());
+        }
     }
-    fields
+    request
 }

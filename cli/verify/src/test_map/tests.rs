@@ -15,9 +15,11 @@ fn pass(map: &mut TestMap, [data, afterwards]: [u64; 2], is_warm: bool) {
     let now = project(data);
     let result = |name: &str| {
         Some(if name == "parts" {
-            format!("0\trun\t/shop/{TEST}")
+            format!(
+                r#"{{"version":1,"body":{{"part":{{"stage":0,"is_compile":false,"file":"/shop/{TEST}"}}}}}}"#
+            )
         } else {
-            "file\t/shop/rates.csv".to_owned()
+            r#"{"version":1,"body":[{"file":"/shop/rates.csv"}]}"#.to_owned()
         })
     };
     let run = Recording::read(&now, "/shop".as_ref(), result).unwrap();

@@ -6,12 +6,12 @@ use std::{collections::BTreeSet, path::Path, time::Duration};
 use aiex_contract::Obstacle;
 use aiex_project::{Lock, WorkspacePath};
 use aiex_verify::{
-    MixRequest,
+    MixRequest, VmRequest,
     obstacles::{self, Blocked},
-    project_vm::{Verb, VmStatus},
     tally::counted,
     telling_line,
 };
+use serde::Deserialize;
 
 use super::{super::Executor, sandbox_job_builder::Start};
 use crate::{Grant, access_log::AccessLog};
@@ -65,22 +65,18 @@ impl Executor {
         if self.mix_projects().nearest(&root).is_none() {
             return lines;
         }
-        let text = match self.load_project(&root) {
-            Ok(text) => text,
+        let facts = match self.load_project(&root) {
+            Ok(facts) => facts,
             Err(blocked) => {
                 lines.push(("mix", Err(blocked)));
                 return lines;
             }
         };
-        let facts: Vec<Vec<&str>> = text
-            .lines()
-            .map(|line| line.split('\t').collect())
-            .collect();
         lines.push((
             "mix",
             Ok("mix.exs and the test configuration load".to_owned()),
         ));
-        lines.push(("deps", dependencies(&facts)));
+        lines.push(("deps", dependencies(&facts.dependencies)));
         if self.has_c_dependency(&root) {
             let tried = self.try_script(
                 C_COMPILER,
@@ -93,7 +89,7 @@ impl Executor {
             ));
         }
         lines.extend(
-            self.try_services(&facts)
+            self.try_services(&facts.databases)
                 .into_iter()
                 .map(|found| ("service", found)),
         );
@@ -191,23 +187,22 @@ impl Executor {
         Err(crate::Error::Toolchain { reason }.into())
     }
 
-    fn load_project(&self, project: &WorkspacePath) -> Tried {
+    fn load_project(&self, project: &WorkspacePath) -> Result<ProjectFacts, Blocked> {
         let _build = Lock::wait_unless(&self.build_lock("test"), &self.cancellation)?;
         let request = MixRequest {
             project,
             environment: "test",
-            verb: Verb::Checkup,
-            fields: Vec::new(),
+            body: VmRequest::Checkup,
             limit: LIMIT,
         };
         let answer = self.run_mix(&request, None, &mut AccessLog::default());
         // it has loaded the project without a check of the dependencies
         self.end_vms();
         let answer = answer?;
-        if answer.status == VmStatus::Ok {
-            return Ok(answer.text("checkup").unwrap_or_default());
-        }
-        let output = answer.finished.combined();
+        let output = match answer.read() {
+            Ok(facts) => return Ok(facts),
+            Err(output) => output,
+        };
         let told = telling_line(&output).unwrap_or_else(|| "no output".to_owned());
         let known = obstacles::explain(&answer.needs(), &output, self).filter(|it| it.is_certain);
         Err(known.unwrap_or_else(|| {
@@ -219,13 +214,14 @@ impl Executor {
     }
 
     /// The databases of the project's repos, and all that was granted.
-    fn try_services(&self, facts: &[Vec<&str>]) -> Vec<Tried> {
+    fn try_services(&self, databases: &[Database]) -> Vec<Tried> {
         let mut wanted = BTreeSet::new();
-        for fact in facts {
-            if let ["database", host, port, _] = fact[..] {
-                let is_local = Grant::service(&format!("{host}:{port}")).is_ok();
-                wanted.insert((if is_local { "localhost" } else { host }, port.to_owned()));
-            }
+        for Database { host, port, .. } in databases {
+            let is_local = Grant::service(&format!("{host}:{port}")).is_ok();
+            wanted.insert((
+                if is_local { "localhost" } else { host.as_str() },
+                port.clone(),
+            ));
         }
         wanted.extend(
             self.granted_ports()
@@ -252,32 +248,80 @@ impl Executor {
                 )
             }))
         };
-        let refusals = facts.iter().filter_map(|fact| match fact[..] {
-            ["database", _, _, refusal] if !refusal.is_empty() => Some(Err(Blocked::new(
-                refusal,
+        let refusals = databases.iter().filter_map(|database| {
+            Some(Err(Blocked::new(
+                database.refusal.as_deref()?,
                 "check its user and password; those from variables need: aiex create grant variable NAME",
-            ))),
-            _ => None,
+            )))
         });
         wanted.iter().map(judge).chain(refusals).collect()
     }
 }
 
-fn dependencies(facts: &[Vec<&str>]) -> Tried {
-    let of = |kind: &'static str| facts.iter().filter(move |fact| fact[0] == kind);
-    if let Some([_, name, why]) = of("unusable").next().map(Vec::as_slice) {
-        let all = counted(of("unusable").count(), "dependency");
+/// The answer of `Aiex.Checkup`.
+#[derive(Deserialize)]
+struct ProjectFacts {
+    dependencies: Vec<Dependency>,
+    databases: Vec<Database>,
+}
+
+#[derive(Deserialize)]
+struct Dependency {
+    name: String,
+    state: DependencyState,
+}
+
+#[derive(PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum DependencyState {
+    Built,
+    Unbuilt,
+    /// The text is Mix's reason.
+    Unusable(String),
+}
+
+#[derive(Deserialize)]
+struct Database {
+    host: String,
+    port: String,
+    /// Says why the repo cannot log in.
+    refusal: Option<String>,
+}
+
+fn dependencies(found: &[Dependency]) -> Tried {
+    let count = |state| {
+        found
+            .iter()
+            .filter(|dependency| dependency.state == state)
+            .count()
+    };
+    let unusable = Vec::from_iter(
+        found
+            .iter()
+            .filter_map(|dependency| match &dependency.state {
+                DependencyState::Unusable(why) => Some((&dependency.name, why)),
+                DependencyState::Built | DependencyState::Unbuilt => None,
+            }),
+    );
+
+    if let Some((name, why)) = unusable.first() {
+        let all = counted(unusable.len(), "dependency");
         return Err(Blocked::new(
             format!("{all} cannot be used; {name}: {why}"),
             obstacles::FETCH,
         ));
     }
-    Ok(match (of("built").count(), of("unbuilt").count()) {
-        (0, 0) => "the tests need no dependencies".to_owned(),
-        (built, 0) => format!("all {built} match mix.lock"),
-        (built, unbuilt) => format!(
-            "all {} match mix.lock; the first check compiles {unbuilt} of them, unless you run `mix test` first",
-            built + unbuilt
-        ),
-    })
+    Ok(
+        match (
+            count(DependencyState::Built),
+            count(DependencyState::Unbuilt),
+        ) {
+            (0, 0) => "the tests need no dependencies".to_owned(),
+            (built, 0) => format!("all {built} match mix.lock"),
+            (built, unbuilt) => format!(
+                "all {} match mix.lock; the first check compiles {unbuilt} of them, unless you run `mix test` first",
+                built + unbuilt
+            ),
+        },
+    )
 }

@@ -11,10 +11,8 @@ use aiex_project::{Lock, WalkFilter, WorkspacePath, listing::signature, walk};
 use aiex_sandbox::output_sanitizing::{clip, without_controls};
 use aiex_tool_calls::Evaluate;
 use aiex_verify::{
-    COMPILE_LIMIT, MixAnswer, MixRequest,
-    inputs::FileHashes,
-    is_compiled, is_source_error, obstacles,
-    project_vm::{Verb, VmStatus},
+    COMPILE_LIMIT, MixAnswer, MixRequest, VmRequest, inputs::FileHashes, is_compiled,
+    is_source_error, obstacles, project_vm::VmStatus,
 };
 
 use super::{
@@ -128,17 +126,13 @@ impl Executor {
             .policy
             .command_limit(wanted.timeout_ms, TIME_DEFAULT)
             .min(TIME_MAX);
-        let request = |fields, limit| MixRequest {
+        let request = |body, limit| MixRequest {
             project,
             environment: "test",
-            verb: Verb::Evaluate,
-            fields,
+            body,
             limit,
         };
-        let limit = time.as_millis().to_string();
-        let mut fields = vec![wanted.code.clone(), wanted.case.clone(), limit];
-        fields.extend(wanted.tag_sources());
-        let code = request(fields, time + TIME_AROUND);
+        let code = request(evaluation_request(wanted, time), time + TIME_AROUND);
         let (mut slot, made_for) = (self.evaluation(), self.evaluation_inputs(project)?);
         let kept = slot.take().filter(|it| {
             it.made_for == made_for
@@ -164,8 +158,11 @@ impl Executor {
         {
             asked
         } else {
-            let (started, mut warm) =
-                self.start_evaluation(&request(Vec::new(), COMPILE_LIMIT), made_for, trail)?;
+            let (started, mut warm) = self.start_evaluation(
+                &request(VmRequest::StartEvaluation, COMPILE_LIMIT),
+                made_for,
+                trail,
+            )?;
             if started.status != VmStatus::Ok {
                 let text = format!(
                     "the code did not run, as the application does not start in this copy ({}):\n{}",
@@ -183,7 +180,7 @@ impl Executor {
         let mut text = told(&answer);
         if warm.copy.signature() != warm.files {
             text += "\n\n[the code changed files in a copy of the project; that was discarded]";
-        } else if answer.status.goes_on() && answer.text("spent").is_none() {
+        } else if evaluated(&answer).is_some_and(|evaluated| !evaluated.has_changed_vm) {
             *slot = Some(warm);
         }
         Ok((answer, text))
@@ -267,9 +264,33 @@ impl Executor {
     }
 }
 
+fn evaluation_request(wanted: &Evaluate, limit: Duration) -> VmRequest {
+    VmRequest::Evaluate {
+        code: wanted.code.clone(),
+        template: wanted.case.clone(),
+        tags: wanted.tag_sources(),
+        limit_ms: limit.as_millis(),
+    }
+}
+
+/// The answer of `Aiex.Evaluation`.
+#[derive(serde::Deserialize)]
+struct Evaluated {
+    text: String,
+    /// The code has changed the VM, which must then be replaced.
+    has_changed_vm: bool,
+}
+
+fn evaluated(answer: &MixAnswer) -> Option<Evaluated> {
+    answer
+        .read_whatever_the_status()
+        .ok()
+        .filter(|_| answer.status.goes_on())
+}
+
 fn told(answer: &MixAnswer) -> String {
-    let text = match answer.text("answer").filter(|_| answer.status.goes_on()) {
-        Some(text) => without_controls(&clip(text, 4 * OUTPUT_BYTES_MAX)),
+    let text = match evaluated(answer) {
+        Some(Evaluated { text, .. }) => without_controls(&clip(text, 4 * OUTPUT_BYTES_MAX)),
         None if answer.finished.timed_out => answer.finished.end(),
         None => "the VM ended before the code did".to_owned(),
     };

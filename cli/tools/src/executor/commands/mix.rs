@@ -21,9 +21,8 @@ use aiex_project::{
 };
 use aiex_sandbox::{Job, ResidentProcess, output_sanitizing::clip};
 use aiex_verify::{
-    MixAnswer, MixRequest, ResultFiles,
-    project_vm::{NO_DATABASE, PROGRESS, REDIRECTION, Verb, VmStatus},
-    suite_request::SuiteRequest,
+    MixAnswer, MixRequest, ResultFiles, VmRequest,
+    project_vm::{NO_DATABASE, PROGRESS, REDIRECTION, VmStatus},
 };
 
 use super::{
@@ -113,7 +112,7 @@ impl Executor {
         trail: &mut AccessLog,
     ) -> Result<MixAnswer> {
         let line = shown_line(request);
-        (self.progress)(activity(request.verb, &line));
+        (self.progress)(activity(&request.body, &line));
         let answer = match copy {
             None => self
                 .ask_resident(moment, request, &line)
@@ -140,8 +139,8 @@ impl Executor {
         let answer = answer.inspect_err(|error| trail.refused("execute", &line, error))?;
 
         // This repeats a run at most once in the life of a project.
-        let has_failed_tests =
-            matches!(request.verb, Verb::Test | Verb::Suite) && answer.status != VmStatus::Ok;
+        let has_failed_tests = matches!(request.body, VmRequest::Test { .. } | VmRequest::Suite(_))
+            && answer.status != VmStatus::Ok;
         if has_failed_tests
             && (PrivateTmp { tools: self }).give_up_after(&answer.finished.combined())
         {
@@ -206,7 +205,7 @@ impl Executor {
                 .get(request.environment)
                 .is_some_and(|vm| vm.has_compiled);
         // an umbrella compiles at its root, and each of its applications has its own formatter
-        let only_formats = request.verb == Verb::Format
+        let only_formats = matches!(request.body, VmRequest::Format { .. })
             && (spares_warm_vm || self.mix_projects().umbrella_of(request.project).is_some());
         let slot = format!(
             "{}{}",
@@ -219,10 +218,7 @@ impl Executor {
         }
         let waiting = waiting.filter(|vm| vm.project == *request.project);
         // these follow the request to compile at once
-        let continues = matches!(
-            request.verb,
-            Verb::Layout | Verb::Migrations | Verb::Schemas | Verb::Test | Verb::Suite
-        );
+        let continues = request.body.follows_compile();
         let mut vm = match waiting {
             Some(vm) if continues => vm,
             Some(vm) if vm.checked > Some(moment) && self.may_go_on(&vm, request) => vm,
@@ -333,15 +329,14 @@ impl Executor {
         request: &MixRequest<'_>,
         line: &str,
     ) -> Result<Option<MixAnswer>> {
-        let runs_tests = matches!(request.verb, Verb::Test | Verb::Migrations | Verb::Suite);
-        let limit = if runs_tests {
+        let limit = if request.body.runs_tests() {
             request.limit
         } else {
             self.config.policy.command_limit(None, request.limit)
         };
         let progress = |said: &str| {
-            if request.verb != Verb::Suite {
-                (self.progress)(&format!("{}: {said}", activity(request.verb, line)));
+            if !matches!(request.body, VmRequest::Suite(_)) {
+                (self.progress)(&format!("{}: {said}", activity(&request.body, line)));
             } else if said.starts_with(PROGRESS) {
                 (self.progress)(said);
             }
@@ -351,7 +346,7 @@ impl Executor {
             _ => {}
         };
         let before = self.project_masks()?;
-        let bytes = request.verb.request(&request.fields);
+        let bytes = request.body.packet();
         let Some(mut reply) =
             vm.process
                 .ask(&bytes, limit, &self.cancellation, &progress, &echo)?
@@ -362,15 +357,8 @@ impl Executor {
         self.sandbox().explain_limits(&mut reply.finished);
         vm.requests += 1;
         let is_warm = vm.has_compiled;
-        vm.has_compiled |= matches!(
-            request.verb,
-            Verb::Compile
-                | Verb::Layout
-                | Verb::Migrations
-                | Verb::Schemas
-                | Verb::Test
-                | Verb::Suite
-        );
+        vm.has_compiled |=
+            matches!(request.body, VmRequest::Compile(_)) || request.body.follows_compile();
         let status = if reply.finished.broke_rules {
             VmStatus::Failed
         } else {
@@ -461,31 +449,28 @@ pub(super) fn ended() -> Error {
     Error::io("starting the project's VM", std::io::ErrorKind::BrokenPipe)
 }
 
-/// For a person, who would look for these verbs among Mix's tasks in vain.
-const fn activity(verb: Verb, line: &str) -> &str {
-    match verb {
-        Verb::Layout => "selecting the tests",
-        Verb::Roles => "looking at the changed files",
-        Verb::Migrations => "rehearsing the migrations",
-        Verb::Schemas => "reading the schemas",
-        Verb::Prepare
-        | Verb::Checkup
-        | Verb::Format
-        | Verb::Compile
-        | Verb::Test
-        | Verb::Suite
-        | Verb::Evaluate => line,
+/// Describes a request to a person, who would look in vain for some of them among Mix's tasks.
+const fn activity<'l>(request: &VmRequest, line: &'l str) -> &'l str {
+    match request {
+        VmRequest::Layout => "selecting the tests",
+        VmRequest::Roles { .. } => "looking at the changed files",
+        VmRequest::Migrations(_) => "rehearsing the migrations",
+        VmRequest::Schemas => "reading the schemas",
+        VmRequest::Prepare
+        | VmRequest::Checkup
+        | VmRequest::Format { .. }
+        | VmRequest::Compile(_)
+        | VmRequest::Test { .. }
+        | VmRequest::Suite(_)
+        | VmRequest::StartEvaluation
+        | VmRequest::Evaluate { .. } => line,
     }
 }
 
 /// The line for the record of accesses.
 fn shown_line(request: &MixRequest<'_>) -> String {
-    let mut line = format!("mix {}", request.verb.name());
-    if request.verb == Verb::Test {
-        line = format!("{line} {}", request.fields.join(" "));
-    } else if request.verb == Verb::Suite {
-        line = clip(SuiteRequest::command(&request.fields), LINE_BYTES_MAX).replace('\n', " ");
-    }
+    let line = clip(request.body.command(), LINE_BYTES_MAX).replace('\n', " ");
+
     match request.project.as_str() {
         "" => line,
         project => format!("{line} (in {project})"),

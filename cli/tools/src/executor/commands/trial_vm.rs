@@ -3,11 +3,7 @@
 use std::{fs, sync::PoisonError, time::Duration};
 
 use aiex_project::{Lock, WorkspacePath};
-use aiex_verify::{
-    MixRequest,
-    inputs::FileHashes,
-    project_vm::{Verb, VmStatus},
-};
+use aiex_verify::{MixRequest, VmRequest, inputs::FileHashes, project_vm::VmStatus};
 
 use super::{
     super::Executor,
@@ -43,11 +39,10 @@ impl Executor {
         if self.memory().is_free_request || slot.is_none() && !trial.moves_clock {
             return Ok(None);
         }
-        let ask = |verb, fields, limit| MixRequest {
+        let ask = |body, limit| MixRequest {
             project: trial.project,
             environment: "test",
-            verb,
-            fields,
+            body,
             limit,
         };
         let made_for = (
@@ -55,7 +50,7 @@ impl Executor {
             self.file_hashes(),
             format!("{:?} {:?}", self.rules.restrictions, self.grants()),
         );
-        let ready = ask(Verb::Prepare, Vec::new(), ANSWER_LIMIT);
+        let ready = ask(VmRequest::Prepare, ANSWER_LIMIT);
         let kept = slot
             .take()
             .filter(|it| it.made_for == made_for)
@@ -63,7 +58,7 @@ impl Executor {
                 (self.ask_vm(&mut it.vm, &ready, "mix test").ok()??.status == VmStatus::Ok)
                     .then_some(it)
             });
-        let fields = [
+        let arguments = [
             trial.path.relative_to(trial.project),
             "--seed",
             &trial.seed.to_string(),
@@ -71,7 +66,12 @@ impl Executor {
             FORMATTER_MODULE,
         ]
         .map(str::to_owned);
-        let request = ask(Verb::Test, fields.into(), trial.limit);
+        let request = ask(
+            VmRequest::Test {
+                arguments: arguments.into(),
+            },
+            trial.limit,
+        );
         let Some(mut warm) = kept.map_or_else(
             || self.start_trial_vm(&request, made_for),
             |it| Ok(Some(it)),

@@ -4,7 +4,7 @@ use std::{sync::Arc, thread};
 
 use aiex_project::{Lock, WorkspacePath};
 use aiex_sandbox::Tier;
-use aiex_verify::{COMPILE_LIMIT, MixRequest, is_compiled, project_vm::Verb};
+use aiex_verify::{COMPILE_LIMIT, CompileRequest, MixRequest, VmRequest, is_compiled};
 
 use super::super::Executor;
 use crate::{ToolOutcome, access_log::AccessLog, error::Result};
@@ -62,12 +62,7 @@ impl Executor {
         let request = MixRequest {
             project: &WorkspacePath::root(),
             environment: "test",
-            verb: Verb::Compile,
-            fields: vec![
-                "whole".to_owned(),
-                String::new(),
-                aiex_verify::warnings::LEADS_NOWHERE.join("\n"),
-            ],
+            body: VmRequest::Compile(CompileRequest::whole()),
             limit: crate::Policy::COMMAND_MAX,
         };
         let answer = self
@@ -84,8 +79,7 @@ impl Executor {
         let request = MixRequest {
             project,
             environment: "test",
-            verb: Verb::Prepare,
-            fields: Vec::new(),
+            body: VmRequest::Prepare,
             limit: COMPILE_LIMIT,
         };
         self.run_mix(&request, None, trail).map(drop)

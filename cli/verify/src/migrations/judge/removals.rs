@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{CatalogRelation, Deploy, Hazard, Level, MigrationChange, MigrationJudge};
+use super::{
+    CatalogRelation, Deploy, Hazard, Level, MigrationChange, MigrationJudge, SelectedColumn,
+};
 
 impl MigrationJudge<'_> {
     /// Judged only now, as a view or a new column may have taken a removed one's name.
@@ -92,19 +94,22 @@ impl MigrationJudge<'_> {
 }
 
 /// The schemas that select one of the columns. One without a prefix can be queried with any.
-fn readers(selected: &str, table: &CatalogRelation, columns: &[&str]) -> String {
-    let mut modules = Vec::from_iter(selected.lines().filter_map(|line| {
-        match Vec::from_iter(line.split('\t'))[..] {
-            [module, prefix, name, column]
-                if name == table.name
-                    && ["", &table.schema].contains(&prefix)
-                    && columns.contains(&column) =>
-            {
-                Some(module)
-            }
-            _ => None,
-        }
-    }));
+fn readers(selected: &[SelectedColumn], table: &CatalogRelation, columns: &[&str]) -> String {
+    let is_read = |selected: &&SelectedColumn| {
+        selected.table == table.name
+            && selected
+                .prefix
+                .as_ref()
+                .is_none_or(|prefix| *prefix == table.schema)
+            && columns.contains(&selected.column.as_str())
+    };
+
+    let mut modules = Vec::from_iter(
+        selected
+            .iter()
+            .filter(is_read)
+            .map(|selected| selected.module.as_str()),
+    );
     modules.dedup();
     modules.join(", ")
 }

@@ -11,8 +11,9 @@ use crate::{
     file_roles::FileRoles,
     is_source_error, mentions,
     obstacles::{self, Blocked},
-    project_vm::{Verb, VmStatus},
-    warnings::{self, CompilerWarning},
+    project_vm::VmStatus,
+    vm_request::{CompileExtent, CompileRequest, VmRequest},
+    warnings::CompilerWarning,
 };
 
 /// Compiles the projects of one attempt.
@@ -43,7 +44,7 @@ pub(super) enum Extent {
 }
 
 /// What the compiler and the compiled modules say about a project.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, serde::Deserialize)]
 pub(super) struct Compiled {
     /// The warnings of all files, both old and new.
     pub(super) warnings: Vec<CompilerWarning>,
@@ -57,6 +58,27 @@ pub(super) struct Compiled {
     pub(super) strict_projects: Vec<PathBuf>,
     /// Only the edited files were compiled, so warnings in their callers may be missing.
     pub(super) is_partial: bool,
+}
+
+impl Compiled {
+    /// The VM names files by their absolute paths. `root` is where it sees the workspace.
+    fn make_relative(&mut self, root: &Path) {
+        let lists = [
+            &mut self.warnings,
+            &mut self.against_claim,
+            &mut self.doubts,
+            &mut self.errors,
+        ];
+        for warning in lists.into_iter().flatten() {
+            warning.shorten(root);
+        }
+
+        let strict = self
+            .strict_projects
+            .iter()
+            .flat_map(|project| project.strip_prefix(root));
+        self.strict_projects = strict.map(PathBuf::from).collect();
+    }
 }
 
 impl<'c> Compiler<'c> {
@@ -78,9 +100,9 @@ impl<'c> Compiler<'c> {
     ) -> Result<Compiled, CompileFailure> {
         let request = self.attempt.request;
         let mode = match extent {
-            Extent::Whole if request.may_be_quick() => "edited",
-            Extent::Whole => "whole",
-            Extent::FilesThatCompile => "what_does",
+            Extent::Whole if request.may_be_quick() => CompileExtent::Edited,
+            Extent::Whole => CompileExtent::Whole,
+            Extent::FilesThatCompile => CompileExtent::FilesThatCompile,
         };
 
         self.ask(self.attempt.runner, project, mode, &request.claim)
@@ -94,8 +116,8 @@ impl<'c> Compiler<'c> {
         extent: Extent,
     ) -> Result<Compiled, CompileFailure> {
         let mode = match extent {
-            Extent::Whole => "whole",
-            Extent::FilesThatCompile => "what_does",
+            Extent::Whole => CompileExtent::Whole,
+            Extent::FilesThatCompile => CompileExtent::FilesThatCompile,
         };
 
         self.ask(copy, project, mode, &[])
@@ -105,44 +127,35 @@ impl<'c> Compiler<'c> {
         &self,
         runner: &dyn Runner,
         project: &WorkspacePath,
-        mode: &str,
+        extent: CompileExtent,
         claim: &[String],
     ) -> Result<Compiled, CompileFailure> {
-        let again = if self.checks_calls_again { "again" } else { "" };
-        let mut fields = vec![
-            mode.to_owned(),
-            again.to_owned(),
-            warnings::LEADS_NOWHERE.join("\n"),
-        ];
-        fields.extend_from_slice(claim);
-
+        let body = VmRequest::Compile(CompileRequest {
+            extent,
+            checks_calls_again: self.checks_calls_again,
+            claim: claim.to_vec(),
+            ..CompileRequest::whole()
+        });
         let request = MixRequest {
             limit: COMPILE_LIMIT.saturating_sub(self.attempt.stopwatch.elapsed()),
-            ..MixRequest::new(project, Verb::Compile, fields)
+            ..MixRequest::new(project, body)
         };
         let answer = runner.ask_mix(&request).map_err(CompileFailure::Blocked)?;
         self.attempt.note_compile(answer.is_warm);
 
-        let root = runner.root_in_vm();
-        let read = |name: &str| Some(warnings::read(&answer.text(name)?, &root));
-        let Some(warnings) = read("warnings").filter(|_| answer.status == VmStatus::Ok) else {
-            return Err(self.why_not_compiled(&answer));
+        let mut compiled: Compiled = match answer.read() {
+            Ok(compiled) => compiled,
+            Err(why) if answer.status == VmStatus::Ok => {
+                return Err(CompileFailure::Blocked(Blocked::unexplained(
+                    "the compiler's results are not understood",
+                    &why,
+                    None,
+                )));
+            }
+            Err(_output) => return Err(self.why_not_compiled(&answer)),
         };
+        compiled.make_relative(&runner.root_in_vm());
 
-        let strict = answer.text("strict").unwrap_or_default();
-        let strict = strict
-            .lines()
-            .flat_map(|line| Path::new(line).strip_prefix(&root));
-        let mut compiled = Compiled {
-            warnings,
-            against_claim: read("against").unwrap_or_default(),
-            doubts: read("doubts").unwrap_or_default(),
-            errors: read("errors").unwrap_or_default(),
-            strict_projects: strict.map(PathBuf::from).collect(),
-            is_partial: answer.text("partial").is_some(),
-        };
-
-        // This comes last, because it may send another request, which removes the results of this one.
         compiled
             .warnings
             .retain(|warning| !self.is_about_a_mock(project, warning));

@@ -1,10 +1,9 @@
 defmodule Aiex.Checkup do
-  @moduledoc """
-  What `aiex doctor` asks of a project, without compiling it: a line each in `checkup`, with tabs.
-  """
+  @moduledoc "Answers what `aiex doctor` asks about a project, without compiling it."
 
+  @doc "Writes the answer: the state of each dependency, and the address of each database."
+  @spec run(Path.t()) :: :ok
   def run(results) do
-    say = &File.write!(Path.join(results, "checkup"), Enum.join(&1, "\t") <> "\n", [:append])
     wanted = Mix.Project.config()[:elixir]
 
     if wanted && !Version.match?(System.version(), wanted),
@@ -15,25 +14,28 @@ defmodule Aiex.Checkup do
 
     Mix.Task.run("loadpaths", ["--no-deps-check"])
 
-    for {app, state} <- Aiex.PrivateApi.dependency_states() do
-      case state do
-        {:unusable, why} -> say.(["unusable", app, String.replace(why, ~r/\s+/, " ")])
-        state -> say.([state, app])
+    dependencies =
+      for {app, state} <- Aiex.PrivateApi.dependency_states() do
+        case state do
+          {:unusable, why} -> %{name: app, state: %{unusable: String.replace(why, ~r/\s+/, " ")}}
+          state -> %{name: app, state: state}
+        end
       end
-    end
 
     runtime = Mix.Project.config()[:config_path] |> Path.dirname() |> Path.join("runtime.exs")
     if File.exists?(runtime), do: Aiex.PrivateApi.load_runtime_config(runtime)
 
-    for {{app, :ecto_repos}, repos} <- Aiex.PrivateApi.application_settings(),
-        repo <- repos,
-        {host, port} <- [address(repo, Application.get_env(app, repo, []))],
-        do: say.(["database", host, port, refusal(repo, host, port)])
+    databases =
+      for {{app, :ecto_repos}, repos} <- Aiex.PrivateApi.application_settings(),
+          repo <- repos,
+          {host, port} <- [address(repo, Application.get_env(app, repo, []))],
+          do: %{host: to_string(host), port: port, refusal: refusal(repo, host, port)}
 
-    :ok
+    Aiex.Message.answer(results, %{dependencies: dependencies, databases: databases})
   end
 
-  # Empty also where it cannot be tried: without a compiled repo, or a server that answers.
+  # Says why the repo cannot log in. The result is also `nil` if that cannot be tried, because the
+  # repo is not compiled or no server answers.
   defp refusal(repo, host, port) do
     with true <- Code.ensure_loaded?(repo) and function_exported?(repo, :__adapter__, 0),
          {:ok, socket} <- :gen_tcp.connect(to_charlist(host), String.to_integer(port), [], 2000),
@@ -41,11 +43,11 @@ defmodule Aiex.Checkup do
          {:ok, _} <- Application.ensure_all_started(:ecto_sql),
          {:error, reason} <- repo.__adapter__().storage_status(repo.config()) do
       text = if is_exception(reason), do: Exception.message(reason), else: "#{inspect(reason)}"
-      # Ecto only says "killed" of a wrong password
+      # For a wrong password, Ecto says only "killed".
       why = if text =~ "killed", do: "", else: ": " <> String.replace(text, ~r/\s+/, " ")
       "#{inspect(repo)} cannot log in at #{host}:#{port}#{why}"
     else
-      _ -> ""
+      _ -> nil
     end
   end
 
@@ -58,7 +60,7 @@ defmodule Aiex.Checkup do
     Aiex.TestDatabase.address(adapter(repo), config)
   end
 
-  # Of a repo that is not compiled yet, the driver tells.
+  # If the repo is not compiled yet, the driver among the dependencies tells its adapter.
   defp adapter(repo) do
     cond do
       Code.ensure_loaded?(repo) and function_exported?(repo, :__adapter__, 0) ->

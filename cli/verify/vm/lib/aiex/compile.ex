@@ -3,7 +3,10 @@ defmodule Aiex.Compile do
   Compiles a project, and says what the compiler and the compiled modules have against it.
   """
 
-  # Warnings are judged by whether they are new. A project that takes them as errors says so in `strict`.
+  alias Aiex.Diagnostic
+
+  # Aiex judges warnings by whether they are new. The answer names the projects that treat them as
+  # errors.
   @lenient ["--no-warnings-as-errors"]
   # How often files that do not compile are set aside before the search for more is given up.
   @rounds_max 50
@@ -11,53 +14,54 @@ defmodule Aiex.Compile do
   @erlang_options "ERL_COMPILER_OPTIONS"
   @unoptimised "[no_ssa_opt,no_bool_opt]"
 
-  # Writes every warning the project has to `warnings`, also those of files that were not compiled
-  # now, and to `against` what the compiled modules say against the `claim` of the change.
-  #
-  # `:what_does` is for a project that does not compile: keeps nothing, and writes to `errors` what
-  # is wrong with the files that it had to leave out.
-  def run(extent, nowhere, claim, directory) do
+  @doc """
+  Compiles, and answers with all warnings of the project, including those of files that were not
+  compiled now. The answer also says what the compiled modules have against the request's `claim`.
+
+  `:files_that_compile` is for a project that does not compile. It keeps nothing, and answers with the
+  errors of the files that it had to leave out.
+  """
+  @spec run(:whole | :files_that_compile | {:edited, [map()]}, map(), Path.t()) :: :ok
+  def run(extent, %{"claim" => claim} = request, results) do
     if claim != [], do: Aiex.Claim.watch(claim)
 
-    found =
+    {warnings, errors} =
       case extent do
-        :what_does ->
-          what_compiles(directory)
+        :files_that_compile ->
+          what_compiles()
 
-        {:whole, again?} ->
-          tap(everything(String.split(nowhere, "\n"), again?), &Process.put(:warnings, &1))
+        :whole ->
+          warnings = everything(request["leads_nowhere"], request["checks_calls_again"])
+          Process.put(:warnings, warnings)
+          {warnings, []}
 
         {:edited, edited} ->
-          with_edited(Process.get(:warnings), edited, directory)
+          {with_edited(Process.get(:warnings), edited), []}
       end
 
-    File.write!(
-      Path.join(directory, "against"),
-      Enum.map(
-        Aiex.Claim.reasons(claim) ++ Aiex.OldNames.holders(Aiex.Claim.gone(claim)),
-        &line/1
-      )
-    )
+    against_claim = Aiex.Claim.reasons(claim) ++ Aiex.OldNames.holders(Aiex.Claim.gone(claim))
 
-    File.write!(Path.join(directory, "doubts"), Enum.map(Aiex.Claim.doubts(claim), &line/1))
-
-    strict =
-      for {root, config} <- Aiex.Project.members(),
-          config[:elixirc_options][:warnings_as_errors] ||
-            Enum.any?(List.wrap(config[:aliases][:test]), &strict_step?/1),
-          do: [root, ?\n]
-
-    File.write!(Path.join(directory, "strict"), strict)
-    File.write!(Path.join(directory, "warnings"), Enum.uniq(found) ++ configuration())
+    Aiex.Message.answer(results, %{
+      against_claim: Enum.map(against_claim, &Diagnostic.new/1),
+      doubts: Enum.map(Aiex.Claim.doubts(claim), &Diagnostic.new/1),
+      warnings: Enum.uniq(warnings) ++ configuration(),
+      errors: Enum.uniq(errors),
+      strict_projects: for({root, config} <- Aiex.Project.members(), strict?(config), do: root),
+      # The callers of edited files were not checked again, so some warnings may be missing.
+      is_partial: match?({:edited, _}, extent)
+    })
   end
 
-  # Callers were not checked again, so these are not all of the tree's warnings; `partial` says so.
-  defp with_edited(of_mix, edited, directory) do
-    File.write!(Path.join(directory, "partial"), "")
-    replaced = for source <- edited, file <- source.files, do: file <> "\t"
+  defp with_edited(of_mix, edited) do
+    replaced = Enum.flat_map(edited, & &1.files)
 
-    Enum.reject(of_mix, &String.starts_with?(&1, replaced)) ++
-      for source <- edited, warning <- source.warnings, do: line(warning)
+    Enum.reject(of_mix, &(&1.file in replaced)) ++
+      for source <- edited, warning <- source.warnings, do: Diagnostic.new(warning)
+  end
+
+  defp strict?(config) do
+    config[:elixirc_options][:warnings_as_errors] ||
+      Enum.any?(List.wrap(config[:aliases][:test]), &strict_step?/1)
   end
 
   # Mix runs a task once, so such a step of the alias `test` finds its work done.
@@ -66,11 +70,11 @@ defmodule Aiex.Compile do
     List.first(words) == "compile" and "--warnings-as-errors" in words
   end
 
-  # What Mix kept of calls that lead nowhere may have been mended elsewhere since, and before Elixir
-  # 1.15 it does not look again at calls into another application. So these are checked again;
-  # `kinds` says how to know them.
+  # Mix keeps its warnings about calls that lead nowhere, although the callee may have been added
+  # since. Before Elixir 1.15 it also does not look again at calls into another application. So
+  # these warnings, which contain one of `kinds`, are checked again.
   defp everything(kinds, again?) do
-    leads_nowhere? = &String.contains?(&1, kinds)
+    leads_nowhere? = &String.contains?(&1.message, kinds)
     Aiex.EditedFiles.reset()
     known = warnings(Aiex.CompileTime.observe(:build, &compile/0))
     unload_redefined()
@@ -83,11 +87,11 @@ defmodule Aiex.Compile do
       else: certain ++ Enum.filter(check(:all), leads_nowhere?)
   end
 
-  # Mostly the modules in their files show that, which is quicker than checking all.
+  # Checking only the modules in the files of the warnings is quicker than checking all modules.
   defp still_hold?([]), do: true
 
   defp still_hold?(warnings) do
-    files = for warning <- warnings, do: hd(String.split(warning, "\t"))
+    files = Enum.map(warnings, & &1.file)
 
     modules =
       for {root, config} <- Aiex.Project.members(),
@@ -102,10 +106,10 @@ defmodule Aiex.Compile do
   defp check(:all), do: check(["--all"])
   defp check(modules), do: warnings(Mix.Task.rerun("aiex.check", modules))
 
-  # As `recompile` of IEx does, so that it also works in a VM that has compiled before.
+  # Compiles as `recompile` of IEx does, which also works in a VM that has compiled before.
   defp compile do
     config = Mix.Project.config()
-    projects = for {_root, it} <- Aiex.Project.members(), do: it
+    projects = for {_root, member} <- Aiex.Project.members(), do: member
 
     compilers =
       Enum.uniq([
@@ -116,19 +120,19 @@ defmodule Aiex.Compile do
     for task <- ["compile" | Enum.map(compilers, &"compile.#{&1}")], do: Mix.Task.reenable(task)
     Application.load(:ex_unit)
     System.put_env(@erlang_options, System.get_env(@erlang_options, @unoptimised))
-    # the list of its modules is read anew
-    for it <- projects, it[:app], do: Aiex.VmState.unload(it[:app])
+    # Unloading an application makes OTP read the list of its modules again.
+    for member <- projects, member[:app], do: Aiex.VmState.unload(member[:app])
     Aiex.StaleSources.await_next_second()
     purge = ["--purge-consolidation-path-if-stale", Mix.Project.consolidation_path(config)]
 
     options = Aiex.StaleSources.mark() ++ purge ++ @lenient
 
-    # a VM that stays has the protocols of its last build loaded
+    # A VM that stays has loaded the protocols of its last build.
     Code.put_compiler_option(:ignore_already_consolidated, true)
 
     case Aiex.StaleSources.keeping_deleted(fn -> Mix.Task.run("compile", options) end) do
       {_status, diagnostics} = result when is_list(diagnostics) -> result
-      # of an alias
+      # An alias of `compile` returns no diagnostics.
       _other -> Mix.Task.rerun("compile.elixir", @lenient)
     end
   after
@@ -150,7 +154,8 @@ defmodule Aiex.Compile do
         do: :code.delete(module)
   end
 
-  # That of other environments is compiled, and not run. A change of it replaces the VM.
+  # Returns the errors in the configuration of other environments, which is compiled but not run.
+  # The result can be kept, because a change of these files replaces the VM.
   defp configuration do
     folder = Path.dirname(Mix.Project.config()[:config_path])
     files = Enum.map(Path.wildcard(Path.join(folder, "*.exs")), &Path.expand/1)
@@ -173,19 +178,24 @@ defmodule Aiex.Compile do
       end
     end
 
-    {raised, told} =
+    {raised, diagnostics} =
       if function_exported?(Code, :with_diagnostics, 1),
         do: apply(Code, :with_diagnostics, [compile]),
         else: {compile.(), []}
 
     for %{position: position, message: message} <-
-          List.wrap(raised && Enum.find(told, raised, &(&1.severity == :error))),
-        do: line(%{file: file, position: position, message: "does not compile: " <> message})
+          List.wrap(raised && Enum.find(diagnostics, raised, &(&1.severity == :error))),
+        do:
+          Diagnostic.new(%{
+            file: file,
+            position: position,
+            message: "does not compile: " <> message
+          })
   end
 
-  defp what_compiles(directory) do
+  defp what_compiles do
     Mix.Task.run("loadpaths", ["--no-deps-check"])
-    # what was compiled when the project still did would answer for what is there now
+    # Modules of the last good build would stand in for the present sources.
     Code.delete_path(Mix.Project.compile_path())
     Code.delete_path(Mix.Project.consolidation_path())
     Code.put_compiler_option(:ignore_module_conflict, true)
@@ -196,18 +206,20 @@ defmodule Aiex.Compile do
       |> Enum.map(&Path.expand/1)
 
     errors = errors(files, @rounds_max)
-    File.write!(Path.join(directory, "errors"), errors |> Enum.map(&line/1) |> Enum.uniq())
 
-    case compiled(files -- Enum.map(errors, & &1.file)) do
-      {{:ok, _modules, %{runtime_warnings: later, compile_warnings: found}}, _done} ->
-        Enum.map(found ++ later, &line/1)
+    warnings =
+      case compiled(files -- Enum.map(errors, & &1.file)) do
+        {{:ok, _modules, %{runtime_warnings: later, compile_warnings: found}}, _done} ->
+          Enum.map(found ++ later, &Diagnostic.new/1)
 
-      {{:ok, _modules, found}, _done} ->
-        Enum.map(found, &(&1 |> diagnostic() |> line()))
+        {{:ok, _modules, found}, _done} ->
+          Enum.map(found, &(&1 |> diagnostic() |> Diagnostic.new()))
 
-      _error ->
-        []
-    end
+        _error ->
+          []
+      end
+
+    {warnings, Enum.map(errors, &Diagnostic.new/1)}
   end
 
   # The compiler ends at the first file with an error. Those that are done by then stay loaded for the next round.
@@ -222,7 +234,7 @@ defmodule Aiex.Compile do
     end
   end
 
-  # In a process of its own: after an error, messages to the compiler are left over.
+  # The compiler gets a process of its own, because it leaves messages behind after an error.
   defp compiled(files) do
     work = fn ->
       each_file = fn file -> Process.put(:done, [Path.expand(file) | Process.get(:done, [])]) end
@@ -245,19 +257,7 @@ defmodule Aiex.Compile do
   defp warnings(results) when is_list(results), do: Enum.flat_map(results, &warnings/1)
 
   defp warnings({_status, diagnostics}) when is_list(diagnostics),
-    do: for(%{severity: :warning} = found <- diagnostics, do: line(found))
+    do: for(%{severity: :warning} = found <- diagnostics, do: Diagnostic.new(found))
 
   defp warnings(_none), do: []
-
-  defp line(%{file: file, position: position, message: message}) do
-    number = if is_tuple(position), do: elem(position, 0), else: position || 0
-    "#{file}\t#{number}\t#{message |> IO.iodata_to_binary() |> summary()}\n"
-  end
-
-  # The first paragraph on one line, with the next one where it ends in a colon, as before suggestions.
-  defp summary(message) do
-    [first | more] = String.split(message, ~r/\n\s*\n/, parts: 3)
-    more = if String.ends_with?(String.trim(first), ":"), do: Enum.take(more, 1), else: []
-    [first | more] |> Enum.flat_map(&String.split/1) |> Enum.join(" ")
-  end
 end

@@ -1,10 +1,9 @@
 defmodule Aiex.Evaluation do
   @moduledoc """
-  Runs code as the body of one test, in a VM whose applications stay started. That VM gives no
-  verdict.
+  Runs code as the body of one test, in a VM whose applications stay started.
 
-  The answer goes to `answer`. The file `spent` says that the code has changed the VM, which must
-  then be replaced.
+  Such a VM gives no verdict. The answer says whether the code has changed the VM, which must then
+  be replaced.
   """
 
   @compile {:no_warn_undefined, :telemetry}
@@ -15,8 +14,11 @@ defmodule Aiex.Evaluation do
   @entries_max 1_000
   @entry_bytes 1_500
 
-  # As `mix test` does, with the project's aliases and its test helper.
-  def run([], results) do
+  @doc """
+  Starts the applications as `mix test` does, with the project's aliases and its test helper.
+  """
+  @spec start(Path.t()) :: term()
+  def start(results) do
     entry = Path.join(results, "entry_test.exs")
     File.write!(entry, "Application.put_env(:ex_unit, :after_suite, [])\n")
 
@@ -42,16 +44,21 @@ defmodule Aiex.Evaluation do
     end
   end
 
-  def run([code, template, limit | tags], results) do
+  @doc "Evaluates the code of a request, and writes the answer."
+  @spec run(map(), Path.t()) :: :ok | :tests_failed
+  def run(%{"code" => code, "template" => template, "tags" => tags, "limit_ms" => limit}, results) do
     :ets.delete_all_objects(__MODULE__)
     Logger.configure(level: :debug)
     processes = Process.list()
-    {status, text} = evaluate(code, template, tags, String.to_integer(limit))
+    {status, text} = evaluate(code, template, tags, limit)
     Aiex.VmState.end_processes(processes)
-    if get(:spent), do: File.write!(Path.join(results, "spent"), "")
     statements = Enum.sort_by(entries(:sql), &elem(&1, 1), :desc)
     answer = [text, Text.list("SQL statements", statements), Text.list("logs", entries(:log))]
-    File.write!(Path.join(results, "answer"), answer)
+
+    Aiex.Message.answer(results, %{
+      text: IO.iodata_to_binary(answer),
+      has_changed_vm: get(:changed_vm) == true
+    })
 
     for {module, _} <- :code.all_loaded(), own?(module) do
       :code.delete(module)
@@ -74,7 +81,7 @@ defmodule Aiex.Evaluation do
         )
       )
 
-    put(:spent, true)
+    put(:changed_vm, true)
     put(:template, "under #{inspect(template)}:\n")
 
     Code.compile_quoted(test_module(quoted, template, tags, limit), "code")
@@ -83,7 +90,7 @@ defmodule Aiex.Evaluation do
     {status, get(:template) <> text}
   catch
     kind, reason ->
-      put(:spent, false)
+      put(:changed_vm, false)
       {:tests_failed, "#{get(:template)}#{Text.error(kind, reason, [])}"}
   end
 
@@ -159,7 +166,7 @@ defmodule Aiex.Evaluation do
 
     Process.exit(timer, :kill)
     put(:records, false)
-    put(:spent, fingerprint() != before)
+    put(:changed_vm, fingerprint() != before)
   end
 
   defp stop_after(test, limit) do

@@ -1,31 +1,27 @@
 defmodule Aiex.Format do
   @moduledoc "Formats texts by the project's rules."
 
-  # Takes paths and texts in turns. The formatted text of the first goes to `0.formatted`, what the
-  # formatter has against the text to `0.refused`, and why it formats nothing to `0.unavailable`.
-  # `0.no_input` says that the text would change, but that plain `mix format` leaves its file out.
+  @doc "Answers with one outcome for each text, in the same order. `formatter.rs` reads them."
+  @spec run([%{String.t() => String.t()}], Path.t()) :: :ok | :failed
   def run(texts, results) do
-    for {[name, text], index} <- texts |> Enum.chunk_every(2) |> Enum.with_index() do
-      place = Path.join(results, "#{index}")
+    outcomes = for %{"path" => path, "text" => text} <- texts, do: format(path, text)
+    Aiex.Message.answer(results, outcomes)
 
-      with {:ok, formatter} <- attempt(place <> ".unavailable", fn -> formatter(name) end),
-           {:ok, formatted} <- attempt(place <> ".refused", fn -> formatter.(text) end) do
-        if formatted != text and left_out?(name),
-          do: File.write!(place <> ".no_input", ""),
-          else: File.write!(place <> ".formatted", formatted)
-      end
-    end
-
-    # tasks that failed on the way count as done, so a later request would not see their failure
-    if Process.get(:unavailable), do: :failed, else: :ok
+    # Mix counts a task that failed on the way as done, so a later request would not see its failure.
+    if Enum.any?(outcomes, &match?(%{unavailable: _}, &1)), do: :failed, else: :ok
   end
 
-  # One whose plugins raise whatever they are given is no better than one that cannot be loaded.
-  defp formatter(name) do
-    was = Process.put(:unavailable, true)
-    {formatter, _options} = Mix.Tasks.Format.formatter_for_file(name)
+  defp format(path, text) do
+    with {:ok, formatter} <- attempt(:unavailable, fn -> formatter(path) end),
+         {:ok, formatted} <- attempt(:refused, fn -> IO.iodata_to_binary(formatter.(text)) end) do
+      if formatted != text and left_out?(path), do: :no_input, else: %{formatted: formatted}
+    end
+  end
+
+  # A formatter whose plugins raise even for an empty text counts as one that cannot be loaded.
+  defp formatter(path) do
+    {formatter, _options} = Mix.Tasks.Format.formatter_for_file(path)
     formatter.("")
-    Process.put(:unavailable, was)
     formatter
   end
 
@@ -54,11 +50,11 @@ defmodule Aiex.Format do
         do: path
   end
 
-  defp attempt(complaint, work) do
+  defp attempt(outcome, work) do
     {:ok, work.()}
   rescue
-    error -> File.write!(complaint, Exception.message(error))
+    error -> %{outcome => Exception.message(error)}
   catch
-    kind, reason -> File.write!(complaint, Exception.format_banner(kind, reason))
+    kind, reason -> %{outcome => Exception.format_banner(kind, reason)}
   end
 end

@@ -106,7 +106,7 @@ defmodule Aiex.KeptTests do
     here = MapSet.new(files, &Path.expand/1)
     root = Aiex.SuiteFiles.request().root
 
-    for [token, file] <- Enum.map(valid, &String.split(&1, " ", parts: 2)),
+    for [file, token] <- valid,
         file = Path.expand(file, root),
         file in here,
         {:ok, {^token, modules}} <- [Aiex.TermFile.read(path(file))],

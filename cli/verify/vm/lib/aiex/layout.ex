@@ -1,39 +1,41 @@
 defmodule Aiex.Layout do
-  @moduledoc """
-  Writes to `layout` what the project consists of: a kind and a value in each line, with a tab.
-  """
+  @moduledoc "Answers what the compiled project consists of. `layout.rs` reads the answer."
 
+  alias Aiex.Project
+
+  @doc "Writes the answer."
+  @spec write(Path.t()) :: :ok
   def write(results) do
-    settings =
+    why_plain = Project.why_plain()
+    applications = Project.applications()
+
+    Aiex.Message.answer(results, %{
+      can_record: why_plain == nil and Aiex.Coverage.available?(),
+      why_plain: why_plain,
+      toolchain: System.version() <> System.otp_release(),
+      settings: settings_digest(),
+      applications: Keyword.keys(applications),
+      directories: [File.cwd!() | Keyword.values(applications)],
+      compiled: Enum.flat_map(applications, &compiled_files/1),
+      edited: Aiex.EditedFiles.modules(),
+      tests:
+        for({root, config} <- Project.members(), file <- Project.tests(root, config), do: file)
+    })
+  end
+
+  defp settings_digest do
+    digests =
       for file <- Mix.Project.config_files(),
           String.ends_with?(file, ".exs"),
           {:ok, text} <- [File.read(file)],
           do: Base.encode16(:erlang.md5(text))
 
-    why_plain = Aiex.Project.why_plain()
-
-    lines =
-      [why_plain: why_plain] ++
-        [records: Aiex.Coverage.available?() and why_plain == nil, directory: File.cwd!()] ++
-        [toolchain: System.version(), toolchain: System.otp_release()] ++
-        for(hash <- Enum.sort(settings), do: {:setting, hash}) ++
-        Enum.flat_map(Aiex.Project.applications(), &application/1) ++
-        for(module <- Aiex.EditedFiles.modules(), do: {:edited, module}) ++
-        for(
-          {root, config} <- Aiex.Project.members(),
-          file <- Aiex.Project.tests(root, config),
-          do: {:test, file}
-        )
-
-    File.write!(Path.join(results, "layout"), for({kind, it} <- lines, do: "#{kind}\t#{it}\n"))
+    digests |> Enum.sort() |> Enum.join()
   end
 
-  defp application({app, root}) do
-    compiled =
-      for source <- Aiex.Project.sources(app),
-          {path, _} <- [{source.path, nil} | source.external],
-          do: {:compiled, Path.expand(path, root)}
-
-    [application: app, directory: root] ++ compiled
+  defp compiled_files({app, root}) do
+    for source <- Project.sources(app),
+        {path, _digest} <- [{source.path, nil} | source.external],
+        do: Path.expand(path, root)
   end
 end

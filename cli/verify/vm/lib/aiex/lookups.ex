@@ -66,7 +66,7 @@ defmodule Aiex.Lookups do
     do: if(function_exported?(module, name, arity), do: [], else: uses({:exports, call}, own))
 
   defp uses({:exports, {module, name, arity}}, own) when is_atom(name) and is_integer(arity),
-    do: for(fields <- uses({:exports, module}, own), do: fields ++ ["#{name}/#{arity}"])
+    do: for(_fields <- uses({:exports, module}, own), do: [:exported, module, "#{name}/#{arity}"])
 
   # We cannot see what another program reads. OTP's own programs read nothing of the project.
   defp uses({:program, {how, command}}, _own) when how in [:spawn, :spawn_executable] do

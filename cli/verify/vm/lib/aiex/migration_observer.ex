@@ -7,7 +7,7 @@ defmodule Aiex.MigrationObserver do
 
   @compile {:no_warn_undefined, [:telemetry, Ecto.Migrator, Ecto.Migration.Runner]}
   alias Aiex.ScratchDatabase
-  alias Aiex.ResultLines
+  alias Aiex.Message.JSON
 
   @statements_max 2_000
   @differences_max 3
@@ -84,7 +84,7 @@ defmodule Aiex.MigrationObserver do
 
   @doc "Adds an event that consists of a text."
   @spec tell(atom(), String.t()) :: term()
-  def tell(name, text), do: event(name, ResultLines.json(text))
+  def tell(name, text), do: event(name, JSON.encode(text))
 
   @doc "Fills the tables with made-up rows, and adds an event that says so."
   @spec add_rows(module(), :mixed | :plain) :: term()
@@ -155,7 +155,7 @@ defmodule Aiex.MigrationObserver do
     texts =
       for key <- [:error, :sql, :code],
           text = raised[key],
-          do: ~s("#{key}":#{ResultLines.json(text)})
+          do: ~s("#{key}":#{JSON.encode(text)})
 
     flags = [~s("is_about_code":#{raised.is_about_code}), ~s("rows":"#{get(:rows)}")]
     event(:taken_back, "{#{Enum.join(texts ++ flags, ",")}}")
@@ -331,7 +331,7 @@ defmodule Aiex.MigrationObserver do
 
     event(
       :statement,
-      ~s({"sql":#{ResultLines.json(sql)},"transaction":"#{transaction}","tables":#{tables}})
+      ~s({"sql":#{JSON.encode(sql)},"transaction":"#{transaction}","tables":#{tables}})
     )
   end
 

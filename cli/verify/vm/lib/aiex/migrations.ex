@@ -1,11 +1,9 @@
 defmodule Aiex.Migrations do
   @moduledoc """
-  Rehearses migrations: brings a scratch database of each repo to the state before them, and has
-  them observed.
+  Rehearses migrations.
 
-  The fields are `history`, or any number of `new PATH`, `edited PATH` and `dump PATH\0TEXT` with
-  the text that an SQL file had before the change. The events go to `migrations`, one JSON object
-  in each line.
+  It brings a scratch database of each repo to the state before the migrations, and has
+  `Aiex.MigrationObserver` run them.
   """
 
   @compile {:no_warn_undefined, Ecto.Migrator}
@@ -15,17 +13,19 @@ defmodule Aiex.Migrations do
   # With their prefixes. Ash and Triplex run the second for each tenant.
   @directories [{"migrations", nil}, {"tenant_migrations", "tenant"}]
 
-  def run(fields, results) do
+  @doc "Answers with the events of the rehearsal, one JSON object on each line."
+  @spec run(map(), Path.t()) :: term()
+  def run(request, results) do
     Aiex.VmState.remember()
 
     Aiex.TestRun.in_process(fn ->
-      # not the alias, which would migrate the test database
+      # This avoids the alias, which would migrate the test database.
       Mix.Tasks.App.Config.run([])
       :logger.set_primary_config(:level, :none)
       Code.put_compiler_option(:ignore_module_conflict, true)
-      wanted = Map.new(fields, &field/1)
+      wanted = wanted(request)
 
-      # before any repo is pointed to a scratch database
+      # The names are read before any repo is pointed to a scratch database.
       planned =
         for {_app, repo} = entry <- Enum.sort(Aiex.TestDatabase.repos()),
             Aiex.TestDatabase.managed?(entry) and Code.ensure_loaded?(Ecto.Migrator),
@@ -36,36 +36,41 @@ defmodule Aiex.Migrations do
             {name, json} <- rehearse(repo, database, files(repo, wanted), wanted, results),
             do: [~s({"#{name}":), json, "}\n"]
 
-      File.write!(Path.join(results, "migrations"), lines)
+      Aiex.Message.answer(results, %{events: IO.iodata_to_binary(lines)})
     end)
   end
 
-  # Writes to `schemas` what each Ecto schema selects: module, prefix, table and column, with tabs.
+  @doc "Answers with the columns that the project's Ecto schemas select."
+  @spec schemas(Path.t()) :: :ok
   def schemas(results) do
-    lines =
+    columns =
       for {app, _root} <- Aiex.Project.applications(),
           beam <- Path.wildcard(Path.join(Aiex.Project.build(app), "ebin/*.beam")),
           {:ok, {module, [exports: exports]}} <- [:beam_lib.chunks(to_charlist(beam), [:exports])],
           {:__schema__, 2} in exports and {:__changeset__, 0} in exports,
           table = module.__schema__(:source),
           field <- module.__schema__(:query_fields) do
-        column = module.__schema__(:field_source, field)
-        "#{inspect(module)}\t#{module.__schema__(:prefix)}\t#{table}\t#{column}\n"
+        %{
+          module: inspect(module),
+          prefix: module.__schema__(:prefix),
+          table: table,
+          column: module.__schema__(:field_source, field)
+        }
       end
 
-    File.write!(Path.join(results, "schemas"), lines)
+    Aiex.Message.answer(results, columns)
   end
 
-  defp field("history"), do: {:all, :history}
-  defp field("new " <> path), do: {Path.expand(path), :new}
-  defp field("edited " <> path), do: {Path.expand(path), :edited}
+  # Returns the role of each migration by its path, and the earlier text of each changed SQL file.
+  defp wanted(%{"is_history" => true}), do: %{all: :history}
 
-  defp field("dump " <> rest) do
-    [path, text] = String.split(rest, "\0", parts: 2)
-    {Path.expand(path), text}
+  defp wanted(%{"new" => new, "edited" => edited, "dumps" => dumps}) do
+    all = Enum.map(new, &{&1, :new}) ++ Enum.map(edited, &{&1, :edited}) ++ Map.to_list(dumps)
+    Map.new(all, fn {path, role} -> {Path.expand(path), role} end)
   end
 
-  # As production meets them: the new ones last, whatever their versions.
+  # Returns the migrations in the order in which production meets them: the new ones come last,
+  # whatever their versions.
   defp files(repo, wanted) do
     for {directory, prefix} <- @directories,
         path <- Path.wildcard(Path.join([Aiex.TestDatabase.priv(repo), directory, "**/*.exs"])),

@@ -1,14 +1,17 @@
 defmodule Aiex.Needs do
   @moduledoc """
-  Notes what project code asks of the machine and may not get in the sandbox: connections that
-  fail, environment variables and programs. A line each, with tabs; never a variable's value.
+  Notes what project code asks of the machine and may not get in the sandbox.
 
-  Meta tracing is used, which leaves `:erlang.trace/3` to the project's own tests.
+  These are connections that fail, environment variables and programs. Each is one `Aiex.Message`
+  on a line of its own, and never holds a variable's value. We use meta tracing, which leaves
+  `:erlang.trace/3` to the project's own tests.
   """
 
   @lines_max 1_000
   @results [{:_, [], [{:return_trace}]}]
 
+  @doc "Begins to write needs to this file."
+  @spec watch(Path.t()) :: :ok
   def watch(path) do
     tracer = spawn(fn -> loop(%{path: path, seen: %{}, calls: %{}}) end)
     Process.register(tracer, __MODULE__)
@@ -22,9 +25,12 @@ defmodule Aiex.Needs do
     System.at_exit(fn _status -> flush() end)
   end
 
+  @doc "Notes a need that tracing does not see, as its kind followed by its details."
+  @spec note([term()]) :: term()
   def note(fields), do: send(__MODULE__, {:note, fields})
 
-  # Returns when all that happened so far is in the file.
+  @doc "Returns when all needs so far are in the file."
+  @spec flush() :: :ok
   def flush do
     delivered = :erlang.trace_delivered(:all)
     receive do: ({:trace_delivered, :all, ^delivered} -> :ok)
@@ -70,10 +76,13 @@ defmodule Aiex.Needs do
        do: state
 
   defp write(fields, state) do
-    File.write(state.path, Enum.join(fields, "\t") <> "\n", [:append, :raw])
+    [kind | details] = Enum.map(fields, &to_string/1)
+    details = with [only] <- details, do: only
+
+    File.write(state.path, Aiex.Message.encode(%{kind => details}), [:append, :raw])
     put_in(state.seen[fields], true)
   rescue
-    # arguments that are no text: the caller gets its own error
+    # The arguments were no text. The caller gets its own error for that.
     _ -> state
   end
 end

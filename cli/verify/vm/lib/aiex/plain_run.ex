@@ -9,22 +9,29 @@ defmodule Aiex.PlainRun do
   @formatters ~w(--formatter Aiex.ResultLines --formatter ExUnit.CLIFormatter)
   # Mix exits with this status when tests have failed, and nothing else has.
   @tests_failed 2
+  # This status means a missed coverage threshold, or warnings together with failed tests.
+  @suite_failed 3
 
   @doc "Runs the whole suite, and returns the status of the request."
   @spec run(map()) :: :ok | :tests_failed | :failed
   def run(request) do
     Aiex.VmState.remember()
 
-    status =
-      case mix_test(request) do
-        0 -> :ok
-        @tests_failed -> :tests_failed
-        _other -> :failed
-      end
+    code = mix_test(request)
 
-    lines = for file <- request.files, do: ["ran\t0\t", Path.relative_to_cwd(file), ?\n]
-    if status != :failed, do: File.write!(Path.join(request.results, "files"), lines)
-    status
+    ran = if code in [0, @tests_failed, @suite_failed], do: request.files, else: []
+    files = Map.new(ran, &{Path.relative_to_cwd(&1), %{state: :ran}})
+
+    failures =
+      if code == @suite_failed, do: [%{kind: :aborted, detail: "it exits with #{code}"}], else: []
+
+    Aiex.Message.answer(request.results, %{files: files, failures: failures, was_slowed: false})
+
+    case code do
+      0 -> :ok
+      @tests_failed -> :tests_failed
+      _other -> :failed
+    end
   end
 
   defp mix_test(request) do

@@ -1,11 +1,14 @@
 defmodule Aiex.Recorder do
   @moduledoc """
-  Records what the parts of a test run use. The run is cut into stages: the start, all that runs
-  concurrently (loading files, async modules), each other module, and the end.
+  Records what the parts of a test run use.
 
-  `Aiex.Coverage` and `Aiex.Lookups` say what a stage has used. In the concurrent one, that is
-  divided by process; whatever cannot be placed counts for all of its parts. Each part adds the
-  line `STAGE KIND FILE` to the result `parts`, and its record is `used.LINE`.
+  The run is cut into stages: the start, all that runs concurrently (loading files and async
+  modules), each other module, and the end. `Aiex.Coverage` and `Aiex.Lookups` say what a stage
+  has used. The uses of the concurrent stage are divided by process, and a use that cannot be
+  placed counts for all of its parts.
+
+  Each part adds a message to the result `parts`. Its uses are in `used.N`, where N is the number
+  of that line. `recording/messages.rs` reads both.
   """
 
   @compile {:no_warn_undefined, :trace}
@@ -152,7 +155,7 @@ defmodule Aiex.Recorder do
 
   defp answer(:flush, _from, state) do
     state = end_stage(state)
-    append(state, "end\t#{if native_code?(), do: "native"}\t\n")
+    append(state, %{end: %{has_native_code: native_code?()}})
     %{state | written: state.written + 1}
   end
 
@@ -238,7 +241,7 @@ defmodule Aiex.Recorder do
       :timer.tc(fn -> CallCounters.drop_hot(state.counters, state.own) end)
 
     if counters.hot != %{},
-      do: File.write!(Path.join(state.request.results, "slowed"), "", [:raw])
+      do: Aiex.SuiteFiles.note(:slowed)
 
     # These checks take at most a tenth of one processor.
     Process.send_after(self(), :drop_hot, max(@hot_check_ms, div(microseconds, 100)))
@@ -279,9 +282,12 @@ defmodule Aiex.Recorder do
 
     parts = divide(kept ++ used, state.owners)
 
-    for {{{kind, file}, lines}, number} <- Enum.with_index(parts, state.written) do
-      File.write!(Path.join(state.request.results, "used.#{number}"), lines, [:raw])
-      append(state, "#{state.written}\t#{kind}\t#{file}\n")
+    for {{{kind, file}, uses}, number} <- Enum.with_index(parts, state.written) do
+      File.write!(Path.join(state.request.results, "used.#{number}"), Aiex.Message.encode(uses), [
+        :raw
+      ])
+
+      append(state, %{part: %{stage: state.written, is_compile: kind == :load, file: file}})
     end
 
     %{
@@ -315,10 +321,16 @@ defmodule Aiex.Recorder do
 
     for {fields, pids} <- used,
         {fields, receivers} <- shares(fields, pids, {all, parts_of, clients}),
-        line = Enum.join(fields, "\t") <> "\n",
+        entry = encoded(fields),
         part <- receivers,
         reduce: Map.from_keys(all, []),
-        do: (parts -> Map.update!(parts, part, &[line | &1]))
+        do: (parts -> Map.update!(parts, part, &[entry | &1]))
+  end
+
+  # An entry is encoded once, although many parts may share it.
+  defp encoded([kind | details]) do
+    details = with [only] <- details, do: only
+    {:encoded, IO.iodata_to_binary(Aiex.Message.JSON.encode(%{kind => details}))}
   end
 
   defp shares(fields, [], {all, _parts_of, _clients}), do: [{fields, all}]
@@ -387,8 +399,12 @@ defmodule Aiex.Recorder do
     end)
   end
 
-  defp append(state, line),
-    do: File.write!(Path.join(state.request.results, "parts"), line, [:append, :raw])
+  defp append(state, body),
+    do:
+      File.write!(Path.join(state.request.results, "parts"), Aiex.Message.encode(body), [
+        :append,
+        :raw
+      ])
 
   defp now, do: :erlang.monotonic_time()
 end

@@ -1,16 +1,23 @@
 defmodule Aiex.ResultLines do
   @moduledoc """
-  ExUnit formatter that writes one JSON object per line: each finished test, failed modules, the
-  end of the suite. Run in the project's own VM; needs nothing but what ships with Elixir 1.14 and
-  later.
+  An ExUnit formatter that writes one JSON object on each line, so that results survive a killed
+  VM.
+
+  The first line has the version. Then come the finished tests, the failed modules and the end of
+  the suite. `tally.rs` reads the lines.
   """
 
   use GenServer
 
+  @without_result ~w(suite_started module_started case_started case_finished test_started sigquit)a
+
   @impl true
   def init(options) do
     Process.put(:seed, options[:seed])
-    {:ok, File.open!(System.fetch_env!("AIEX_RESULTS"), [:append, :utf8])}
+    file = File.open!(options[:aiex_results] || System.fetch_env!("AIEX_RESULTS"), [:append])
+
+    line(file, event: "started", version: Aiex.Message.version())
+    {:ok, file}
   end
 
   @impl true
@@ -53,7 +60,15 @@ defmodule Aiex.ResultLines do
     {:noreply, file}
   end
 
-  def handle_cast(_event, file), do: {:noreply, file}
+  def handle_cast({:module_finished, %{state: nil}}, file), do: {:noreply, file}
+  def handle_cast({event, _subject}, file) when event in @without_result, do: {:noreply, file}
+  def handle_cast(:max_failures_reached, file), do: {:noreply, file}
+
+  # A later ExUnit may report a failure in a new way, so such a run must not pass.
+  def handle_cast(event, file) do
+    line(file, event: "unknown", message: inspect(event, limit: 3, printable_limit: 80))
+    {:noreply, file}
+  end
 
   defp state(%{state: nil}), do: {"passed", nil}
 
@@ -81,30 +96,5 @@ defmodule Aiex.ResultLines do
 
   defp plain(_key, text), do: text
 
-  defp line(file, fields) do
-    body =
-      Enum.map_join(fields, ",", fn {key, value} ->
-        IO.iodata_to_binary([json(to_string(key)), ":", json(value)])
-      end)
-
-    IO.write(file, ["{", body, "}\n"])
-  end
-
-  def json(nil), do: "null"
-  def json(value) when is_boolean(value), do: to_string(value)
-  def json(value) when is_integer(value), do: Integer.to_string(value)
-
-  def json(text) do
-    text = if String.valid?(text), do: text, else: inspect(text)
-    [?", for(<<character::utf8 <- text>>, do: escaped(character)), ?"]
-  end
-
-  defp escaped(?"), do: "\\\""
-  defp escaped(?\\), do: "\\\\"
-  defp escaped(?\n), do: "\\n"
-
-  defp escaped(character) when character < 32 or character in [0x2028, 0x2029],
-    do: ["\\u", character |> Integer.to_string(16) |> String.pad_leading(4, "0")]
-
-  defp escaped(character), do: <<character::utf8>>
+  defp line(file, fields), do: IO.binwrite(file, [Aiex.Message.JSON.encode(Map.new(fields)), ?\n])
 end

@@ -1,11 +1,13 @@
 defmodule Aiex.Roles do
   @moduledoc """
-  Writes to `roles` what Mix would do with some files: a role and a path in each line, with a tab.
+  Answers what Mix would do with some files: compile them, load them as tests, or neither.
 
   Some of the files may exist only in the base. So empty files of the same names are put into a
   scratch directory, where Mix's own patterns can find them.
   """
 
+  @doc "Writes the answer for these paths, which are relative to the project."
+  @spec write([Path.t()], Path.t()) :: :ok
   def write(paths, results) do
     scratch = Path.join(results, "tree")
     File.mkdir_p!(scratch)
@@ -15,14 +17,14 @@ defmodule Aiex.Roles do
       with :ok <- File.mkdir_p(Path.dirname(place)), do: File.write(place, "")
     end
 
-    lines =
+    found =
       for {root, config} <- Aiex.Project.members(),
           directory = Path.expand(inside(root), scratch),
-          {role, path} <- roles(root, directory, config) do
-        "#{role}\t#{Path.relative_to(path, scratch)}\n"
-      end
+          {role, path} <- roles(root, directory, config),
+          do: {role, Path.relative_to(path, scratch)}
 
-    File.write!(Path.join(results, "roles"), lines)
+    roles = [:compiled, :tests, :source_directories, :test_directories]
+    Aiex.Message.answer(results, Map.new(roles, &{&1, Keyword.get_values(found, &1)}))
   end
 
   defp roles(root, directory, config) do
@@ -36,9 +38,9 @@ defmodule Aiex.Roles do
 
     [
       compiled: compiled,
-      test: Aiex.Project.tests(directory, Keyword.put(config, :test_paths, tests)),
-      source_directory: sources,
-      test_directory: tests
+      tests: Aiex.Project.tests(directory, Keyword.put(config, :test_paths, tests)),
+      source_directories: sources,
+      test_directories: tests
     ]
     |> Enum.flat_map(fn {role, paths} -> Enum.map(paths, &{role, Path.expand(&1, directory)}) end)
   end

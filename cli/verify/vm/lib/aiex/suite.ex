@@ -1,99 +1,110 @@
 defmodule Aiex.Suite do
   @moduledoc """
-  Runs the project's own `mix test`, and leaves out the files that were not selected. Aliases,
-  options, formatters, concurrency and the order of the files are Mix's.
+  Runs the project's own `mix test`, and leaves out the files that were not selected.
 
-  `suite_request.rs` describes the request, and `suite_report.rs` the results.
+  Aliases, options, formatters, concurrency and the order of the files are Mix's.
+  `suite_request.rs` describes the request, and `suite_report.rs` describes the answer.
   """
 
   alias Aiex.{KeptTests, PrivateApi, Recorder, SuiteFiles, TestRun}
 
-  # A hook for the end of the VM may add another one.
-  @exit_rounds_max 10
-
-  def run(fields, results) do
-    request = read(fields, results)
-    Process.put(:seeds, Enum.map(request.seeds, &String.to_integer/1))
-    if Aiex.Project.why_plain(), do: Aiex.PlainRun.run(request), else: hooked(request)
-  end
-
-  defp read(fields, results) do
-    pairs = Enum.map(fields, &String.split(&1, " ", parts: 2))
-    all = fn key -> for [^key, value] <- pairs, do: value end
-
-    %{
+  @doc "Runs the tests, and returns the status of the request."
+  @spec run(map(), Path.t()) :: :ok | :tests_failed | :failed
+  def run(message, results) do
+    request = %{
       root: File.cwd!(),
       results: results,
-      files: Enum.map(all.("file"), &Path.expand/1),
-      excluded_tests: for(name <- all.("exclude"), do: {:test, name}),
-      arguments: all.("argument"),
-      seeds: all.("seed"),
-      partition: List.first(all.("partition")),
-      report_after_ms: String.to_integer(hd(all.("report_after_ms"))),
-      token: List.first(all.("record")),
-      kept: all.("kept"),
-      extra?: ["extra"] in pairs,
-      in_order?: ["in_order"] in pairs,
-      progress?: ["progress"] in pairs
+      files: Enum.map(message["files"], &Path.expand/1),
+      excluded_tests: for(name <- message["excluded_tests"], do: {:test, name}),
+      arguments: message["arguments"],
+      seeds: List.wrap(message["seed"]),
+      partition: message["partition"],
+      report_after_ms: message["report_after_ms"],
+      token: message["token"],
+      kept: message["kept"],
+      extra?: message["is_extra"],
+      in_order?: message["in_order"],
+      progress?: message["shows_progress"]
     }
+
+    if Aiex.Project.why_plain(), do: Aiex.PlainRun.run(request), else: hooked(request)
   end
 
   defp hooked(request) do
     PrivateApi.hook_tests(__MODULE__)
-    TestRun.prepare(request.results)
+    TestRun.prepare(request.results, request.seeds)
     if request.partition, do: System.put_env("MIX_TEST_PARTITION", request.partition)
+
     SuiteFiles.new(request)
     if request.token, do: Recorder.start(request)
-    # so that a run which is killed at its time limit keeps the files that have finished
+    # A run that is killed at its time limit keeps the files that have finished by then.
     {:ok, timer} = :timer.apply_after(request.report_after_ms, __MODULE__, :report, [:late])
     earlier_hooks = PrivateApi.swap_exit_hooks([])
     status = TestRun.in_process(fn -> mix_test(request.arguments) end)
     PrivateApi.swap_exit_hooks(earlier_hooks)
     :timer.cancel(timer)
+
     report(status)
     Recorder.stop()
     SuiteFiles.delete()
     status
   end
 
+  @doc "Writes the answer. The status is `:late` when the run is still going on."
+  @spec report(atom()) :: :ok
   def report(status) do
-    # first: a file that finishes meanwhile must not get a part of its record
-    lines = SuiteFiles.lines(status)
+    # This comes first, because a file that finishes meanwhile would get only a part of its record.
+    answer = SuiteFiles.answer(status)
     results = SuiteFiles.request().results
+
     if Recorder.flush() != true, do: File.rm(Path.join(results, "parts"))
-    File.write!(Path.join(results, "files"), lines)
+    Aiex.Message.answer(results, answer)
   end
 
-  # Mix tells of failures, warnings and a coverage threshold only in hooks for the end of the VM.
   defp mix_test(arguments) do
     Recorder.mix_runs_here()
     Mix.Task.run("test", arguments)
-    code = exit_code(PrivateApi.swap_exit_hooks([]), 0, @exit_rounds_max)
+
+    # Mix reports failures, warnings and a coverage threshold only in hooks for the end of the VM.
+    {code, failures} = Aiex.ExitHooks.run()
+    for {kind, detail} <- failures, do: SuiteFiles.fail_suite(kind, detail)
 
     cond do
       SuiteFiles.noted?(:failures) -> :tests_failed
-      code == 0 -> :ok
+      code == 0 and SuiteFiles.suite_failures() == [] -> :ok
       true -> :failed
     end
+  catch
+    kind, reason ->
+      # A coverage tool or a later step of an alias may end the task after all tests have run.
+      if SuiteFiles.all_ended?(),
+        do: SuiteFiles.fail_suite(:aborted, Exception.format_banner(kind, reason))
+
+      :erlang.raise(kind, reason, __STACKTRACE__)
   end
 
-  defp exit_code(hooks, code, rounds) when hooks == [] or rounds == 0, do: code
-
-  defp exit_code(hooks, code, rounds) do
-    code =
-      Enum.reduce(hooks, code, fn hook, code ->
-        try do
-          hook.(code)
-          code
-        catch
-          :exit, {:shutdown, code} when is_integer(code) -> code
+  # A failing callback would end ExUnit's process, and take the results of the tests with it.
+  defp guard_after_suite do
+    guarded =
+      for callback <- Application.get_env(:ex_unit, :after_suite, []) do
+        fn result ->
+          try do
+            callback.(result)
+          catch
+            kind, reason ->
+              IO.puts(:stderr, Exception.format(kind, reason, __STACKTRACE__))
+              SuiteFiles.fail_suite(:after_suite, Exception.format_banner(kind, reason))
+          end
         end
-      end)
+      end
 
-    exit_code(PrivateApi.swap_exit_hooks([]), code, rounds - 1)
+    Application.put_env(:ex_unit, :after_suite, guarded)
   end
 
-  # Called by Mix after `test_helper.exs`; in an umbrella, once for each application.
+  @doc """
+  Runs the selected files. Mix calls this after `test_helper.exs`, once for each application.
+  """
+  @spec require_and_run([Path.t()], [Path.t()], keyword(), keyword()) :: term()
   def require_and_run(matched, paths, compiler, options) do
     run = &PrivateApi.continue(:require_and_run, [&1, paths, compiler, options])
 
@@ -105,10 +116,11 @@ defmodule Aiex.Suite do
 
   defp run_selected(request, matched, options, run) do
     wanted = MapSet.new(request.files)
-    # a threshold is about the whole suite
+    # A coverage threshold is about the whole suite.
     all? = request.files == [] or options[:cover]
     files = if all?, do: matched, else: Enum.filter(matched, &(Path.expand(&1) in wanted))
     SuiteFiles.begin(files, options)
+    guard_after_suite()
 
     # Including the wanted tests instead would overrule the project's own exclusions.
     if request.excluded_tests != [] and !options[:cover] do
@@ -122,7 +134,7 @@ defmodule Aiex.Suite do
     tracers = Code.get_compiler_option(:tracers)
     Code.put_compiler_option(:tracers, Enum.uniq([SuiteFiles | tracers]))
 
-    # warnings and Mix's own record of references come from compiling
+    # Warnings, and Mix's own record of references, come only from compiling.
     kept =
       if options[:warnings_as_errors] || options[:stale],
         do: %{},
@@ -140,7 +152,7 @@ defmodule Aiex.Suite do
     SuiteFiles.finish(files, result, options)
 
     case result do
-      # `--only` fails without a match, which a file that was not selected may have
+      # `--only` fails without a match, but a file that was not selected may have one.
       {:ok, %{total: total, excluded: total}} when files != matched ->
         if options[:only], do: :noop, else: result
 
@@ -163,6 +175,10 @@ defmodule Aiex.Suite do
     for file <- ordered, file in here, do: Code.require_file(file)
   end
 
+  @doc """
+  Notes the start of a test module. ExUnit calls this in the process that runs the module.
+  """
+  @spec module_started(term(), ExUnit.TestModule.t()) :: term()
   def module_started(manager, module) do
     if SuiteFiles.running?() do
       Process.put(__MODULE__, System.monotonic_time(:millisecond))
@@ -172,6 +188,8 @@ defmodule Aiex.Suite do
     PrivateApi.continue(:module_started, [manager, module])
   end
 
+  @doc "Notes the end of a test module, in the same process."
+  @spec module_finished(term(), ExUnit.TestModule.t()) :: term()
   def module_finished(manager, module) do
     if began = Process.delete(__MODULE__) do
       Recorder.end_module(SuiteFiles.file_of(module.name))

@@ -59,9 +59,10 @@ defmodule Aiex.SuiteFiles do
     failures = with {:ok, counts} <- result, do: counts.failures
     if failures not in [0, :noop], do: put(:failures, true)
 
+    # Older versions of Mix do not say whether there were warnings once a test has failed. Aiex then looks at the output.
     if options[:warnings_as_errors] == true and failures not in [0, :noop] and
          not match?({:ok, %{warnings?: false}}, result),
-       do: put({:failed, ""}, true)
+       do: fail_suite(:warnings, "")
 
     limit = Application.get_env(:ex_unit, :max_failures, :infinity)
     # ExUnit has then dropped tests of any module that was running
@@ -71,23 +72,48 @@ defmodule Aiex.SuiteFiles do
         do: put({:ended, file}, if(options[:stale] || result == :noop, do: :left_out, else: :ran))
   end
 
-  # Gives the lines of the result `files`.
-  def lines(status) do
+  @doc "Notes a fact about the run."
+  @spec note(atom()) :: true
+  def note(key), do: put(key, true)
+
+  @doc "Notes a failure that belongs to no test. `suite_failure.rs` lists the kinds."
+  @spec fail_suite(atom(), String.t()) :: true
+  def fail_suite(kind, detail),
+    do: put(:suite_failures, suite_failures() ++ [%{kind: kind, detail: detail}])
+
+  @doc "Returns the failures that belong to no test."
+  @spec suite_failures() :: [%{kind: atom(), detail: String.t()}]
+  def suite_failures, do: get(:suite_failures) || []
+
+  @doc "Returns true if tests have begun, and Mix has a result for all of their files."
+  @spec all_ended?() :: boolean()
+  def all_ended?, do: noted?(:begun) and Enum.all?(begun_files(), &noted?({:ended, &1}))
+
+  @doc "Returns the answer that `suite_report.rs` reads."
+  @spec answer(atom()) :: map()
+  def answer(status) do
     %{files: selected, root: root} = request()
-    matched = List.flatten(:ets.match(__MODULE__, {{:open, :"$1"}, :_}))
+
     # A failure that belongs to no file, such as a warning, must be met again by the next run.
-    may_fail? = status == :failed or (status == :late and noted?(:strict))
+    may_fail? =
+      status == :failed or suite_failures() != [] or (status == :late and noted?(:strict))
+
     recorded? = not may_fail? and not noted?(:unrecorded) and not noted?({:failed, ""})
 
     files =
-      for file <- Enum.uniq(selected ++ matched),
-          file != "",
-          state = state(file, status, recorded?) do
-        "#{state}\t#{get({:ms, file}) || 0}\t#{Path.relative_to(file, root)}\n"
+      for file <- selected ++ begun_files(), state = state(file, status, recorded?), into: %{} do
+        {Path.relative_to(file, root), %{state: state, duration_ms: get({:ms, file}) || 0}}
       end
 
-    if option = get(:unrecorded), do: ["unrecorded\t0\t#{option}\n" | files], else: files
+    %{
+      files: files,
+      failures: suite_failures(),
+      unrecorded_by: get(:unrecorded),
+      was_slowed: noted?(:slowed)
+    }
   end
+
+  defp begun_files, do: List.flatten(:ets.match(__MODULE__, {{:open, :"$1"}, :_})) -- [""]
 
   defp state(file, status, recorded?) do
     open = get({:open, file})
@@ -121,7 +147,11 @@ defmodule Aiex.SuiteFiles do
   @spec module_finished(ExUnit.TestModule.t(), non_neg_integer()) :: term()
   def module_finished(module, milliseconds) do
     file = file_of(module.name)
-    failed? = &match?({kind, _} when kind in [:failed, :invalid], &1.state)
+
+    # A state that we do not know is a failure.
+    failed? =
+      &(&1.state != nil and not match?({kind, _} when kind in [:skipped, :excluded], &1.state))
+
     if Enum.any?([module | module.tests], failed?), do: put({:failed, file}, true)
     # No test's result shows this failure.
     if failed?.(module) and not Enum.all?(module.tests, failed?), do: put({:failed, ""}, true)

@@ -4,28 +4,37 @@ defmodule Aiex.TestRun do
   @options ~w(--formatter Aiex.ResultLines --formatter ExUnit.CLIFormatter)
   @tasks ~w(test app.start app.config)
 
-  # Without files all tests run. Each one's result goes to `tests`.
+  @doc "Runs `mix test` with these arguments. The result of each test goes to the file `tests`."
+  @spec run([String.t()], Path.t()) :: :ok | :tests_failed | :failed
   def run(files, results) do
     prepare(results)
     in_process(fn -> test(files) end)
   end
 
-  def prepare(results) do
+  @doc "Remembers the state of the VM, and lets Mix run its tasks again."
+  @spec prepare(Path.t(), [integer()]) :: term()
+  def prepare(results, seeds \\ []) do
     Aiex.VmState.remember()
     System.put_env("AIEX_PROJECT", File.cwd!())
     System.put_env("AIEX_RESULTS", Path.join(results, "tests"))
     Enum.each(@tasks, &Mix.Task.reenable/1)
 
-    # not an option, which would overrule the project's own seed
-    for seed <- Process.delete(:seeds) || [],
+    # An option would overrule the project's own seed, but this setting does not.
+    for seed <- seeds,
         Application.get_env(:ex_unit, :seed) == nil,
         do: Application.put_env(:ex_unit, :seed, seed, persistent: true)
   end
 
+  @doc """
+  Returns the result of `work`, which runs in a new process. The result is `:failed` if it
+  crashes.
+  """
+  @spec in_process(fun()) :: term()
   def in_process(work) do
     server = self()
 
-    # what `test_helper.exs` starts is linked to this process, which lives until the state is restored
+    # What `test_helper.exs` starts is linked to this process, so it lives until the state is
+    # restored.
     {runner, monitor} =
       spawn_monitor(fn ->
         send(server, {self(), Mix.Tasks.Aiex.Serve.attempt(work, :failed)})
@@ -53,7 +62,7 @@ defmodule Aiex.TestRun do
     error in Mix.Error ->
       cond do
         error.message == ~s("mix test" failed) -> :tests_failed
-        # an alias has `--only`; the results say what ran
+        # An alias has `--only`. The results say which tests ran.
         error.message =~ "no test was executed" -> :ok
         true -> reraise(error, __STACKTRACE__)
       end

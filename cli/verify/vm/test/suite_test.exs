@@ -1,0 +1,71 @@
+defmodule Aiex.SuiteTest do
+  use ExUnit.Case, async: true
+
+  import ServedProject
+
+  defp test_file(name, body),
+    do: ~s(defmodule #{name} do use ExUnit.Case; test "it" do #{body} end end)
+
+  defp kinds(run), do: run.answer["failures"] |> Enum.map(& &1["kind"]) |> Enum.sort()
+
+  test "each file gets its own outcome" do
+    files = %{
+      "test/a_test.exs" => test_file("ATest", ":ok"),
+      "test/b_test.exs" => test_file("BTest", "flunk()")
+    }
+
+    [run] = ask(new(files), [suite()])
+
+    assert run.status == "tests_failed"
+    assert kinds(run) == []
+
+    assert %{
+             "test/a_test.exs" => %{"state" => "passed"},
+             "test/b_test.exs" => %{"state" => "failed"}
+           } = run.answer["files"]
+  end
+
+  test "a failed test hides no failure of the suite, and then no file gets a record" do
+    helper = """
+    ExUnit.start()
+    ExUnit.after_suite(fn _ -> if :rand.uniform() < 2, do: raise("left over") end)
+    System.at_exit(fn _ -> exit({:shutdown, 9}) end)
+    """
+
+    files = %{
+      "test/test_helper.exs" => helper,
+      "test/a_test.exs" => test_file("ATest", "unused = 1; flunk()")
+    }
+
+    [run] = ask(new(files), [suite(["--warnings-as-errors"])])
+
+    assert kinds(run) == ~w(after_suite exit_hook warnings)
+    assert %{"test/a_test.exs" => %{"state" => "ran"}} = run.answer["files"]
+  end
+
+  test "a failed test does not hide a missed coverage threshold" do
+    files = %{
+      "lib/shop.ex" => "defmodule Shop do\ndef f, do: 1\nend",
+      "test/a_test.exs" => test_file("ATest", "flunk()")
+    }
+
+    [run] = ask(new(files), [suite(["--cover"])])
+
+    assert kinds(run) == ["coverage_threshold"], run.output
+  end
+
+  test "without the private parts of Elixir, the plain mix test runs" do
+    root = new(%{"test/a_test.exs" => test_file("ATest", "flunk()")})
+
+    break =
+      ~s[for f <- Aiex.PrivateApi.features(), do: :persistent_term.put({Aiex.PrivateApi, f}, {:error, "changed"})\n]
+
+    put(root, %{"mix.exs" => break <> File.read!(Path.join(root, "mix.exs"))})
+
+    [layout, run] = ask(root, [%{kind: :layout}, %{suite() | files: ["test/a_test.exs"]}])
+
+    assert %{"can_record" => false, "why_plain" => "changed", "tests" => [_]} = layout.answer
+    assert run.status == "tests_failed"
+    assert run.answer["files"] == %{"test/a_test.exs" => %{"state" => "ran"}}
+  end
+end
