@@ -7,6 +7,7 @@ mod attempt;
 pub mod beam;
 pub mod blame;
 mod builds;
+mod environment_leak;
 pub mod failure_report;
 mod file_roles;
 mod formatter;
@@ -43,6 +44,7 @@ mod vm_request;
 pub mod warnings;
 
 pub use attempt::changed_texts;
+pub use environment_leak::EnvironmentLeak;
 pub use formatter::{FileText, FormatProblem, format_texts};
 pub use memory::VerdictMemory;
 pub use mix_request::{COMPILE_LIMIT, MixAnswer, MixRequest, ResultFiles};

@@ -146,6 +146,7 @@ impl MixAnswer {
             timed_out: self.finished.timed_out,
             suite_failures: suite_failure::with_warnings(report.failures, &output),
             not_understood,
+            leaks: report.leaks,
             output,
             was_slowed: report.was_slowed,
             tally,

@@ -146,8 +146,17 @@ pub fn why_all<'p>(
         None if let Some(module) = opaque_in_all(outdated, now) => format!(
             "{module} has changed, and the test map cannot record its functions: it has @on_load, is inlined as a whole or has no debug info"
         ),
+        None if let Some(input) = changed_in_all(outdated) => {
+            format!("{input} has changed, and every test file has used it")
+        }
         None => "none has passed with the present code in a fresh VM".to_owned(),
     }
+}
+
+/// Returns a changed input that every one of the files has used itself.
+fn changed_in_all<'m>(outdated: &BTreeMap<&str, Outdated<'m>>) -> Option<&'m Input> {
+    let mut candidates = outdated.values().next()?.changed.iter().copied();
+    candidates.find(|input| outdated.values().all(|why| why.changed.contains(input)))
 }
 
 /// A changed module that counts as a whole for every one of the files.

@@ -44,6 +44,10 @@ pub(crate) struct Suite<'s> {
     pub(crate) needs: String,
     /// The files that the tests have looked at so far, and that the sandbox hides.
     pub(crate) hidden_files: BTreeSet<String>,
+    /// The test files that are new or edited, by their paths in the workspace.
+    pub(crate) edited_tests: BTreeSet<String>,
+    /// The records of edited files that leak a setting. They are saved only when the leak is known to break no test.
+    withheld: Vec<PassedFile>,
     kept: KeptTests,
     modules: Vec<Arc<CompiledModule>>,
     machine: MachineSetUp,
@@ -102,6 +106,8 @@ impl<'s> Suite<'s> {
             map,
             needs: answer.needs(),
             hidden_files: BTreeSet::new(),
+            edited_tests: BTreeSet::new(),
+            withheld: Vec::new(),
             kept,
             modules,
             machine,
@@ -140,7 +146,7 @@ impl<'s> Suite<'s> {
         }
 
         let mut replaced = files_of(&tally.failures());
-        let (mut passed, mut failed) = Default::default();
+        let (mut passed, mut failed) = (Vec::new(), FailedFiles::new());
         if let Some(token) = token {
             (passed, failed) = self.read_records(answer, tally, report, token);
 
@@ -150,6 +156,14 @@ impl<'s> Suite<'s> {
                 .filter(|(_, outcome)| **outcome != FileOutcome::LeftOut);
             replaced.extend(ran.map(|(file, _)| file.clone()));
         }
+
+        let is_leaking = |record: &mut PassedFile| {
+            let mut leaks = report.leaks.iter();
+            self.edited_tests.contains(&record.path)
+                && leaks.any(|leak| self.path_of(&leak.file) == record.path)
+        };
+        let leaking = Vec::from_iter(passed.extract_if(.., is_leaking));
+        self.withheld.extend(leaking);
 
         let replaced = Vec::from_iter(replaced.iter().map(|file| self.path_of(file)));
         self.map
@@ -165,6 +179,17 @@ impl<'s> Suite<'s> {
 
         self.hidden_files
             .extend(recording.iter().flat_map(Recording::hidden_files));
+    }
+
+    /// Saves the records that were withheld because of a leak.
+    pub(crate) fn record_withheld(&mut self) {
+        let records = std::mem::take(&mut self.withheld);
+
+        if !records.is_empty() {
+            self.map
+                .update(&[], records, &self.now, self.attempt.is_warm());
+            self.save_map();
+        }
     }
 
     /// Records the files whose failures are all `old`, so that they need not run again against this base.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use crate::SuiteFailure;
+use crate::{EnvironmentLeak, SuiteFailure};
 
 /// A file that did not finish has none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -28,6 +28,7 @@ pub struct SuiteReport {
     pub files: BTreeMap<String, FileOutcome>,
     /// The option of `mix test` with which nothing is recorded.
     pub unrecorded_by: Option<String>,
+    pub(crate) leaks: Vec<EnvironmentLeak>,
     pub(crate) failures: Vec<SuiteFailure>,
     /// Recording has slowed a loop of an async test.
     pub(crate) was_slowed: bool,

@@ -46,7 +46,7 @@ struct TestRecord {
 
 /// A test file that has just passed, or failed only as in the base.
 pub struct PassedFile {
-    path: String,
+    pub(crate) path: String,
     own: BTreeSet<Input>,
     shared: BTreeSet<Input>,
     duration_ms: u64,
@@ -249,6 +249,31 @@ impl TestMap {
         self.records.retain(|path, _| now.files.contains_key(path));
         self.distrusted.retain(|path| now.files.contains_key(path));
         self.drop_unused();
+    }
+
+    /// Returns those of `tests` that have never passed with their present text.
+    ///
+    /// A map without records of a fresh VM cannot tell new files from old ones, and returns none.
+    pub(crate) fn new_or_edited(&self, tests: &BTreeSet<String>, now: &Inputs) -> BTreeSet<String> {
+        let has_passed = |path: &String| {
+            let text = Input::File(path.clone());
+            let present = (text.clone(), now.hash(&text));
+            let records = self.records.get(path).into_iter().flatten();
+            let mut inputs = records
+                .filter(|record| !record.is_warm)
+                .flat_map(TestRecord::inputs);
+
+            inputs.any(|position| self.inputs[position] == present)
+        };
+
+        if self.records.values().flatten().all(|record| record.is_warm) {
+            return BTreeSet::new();
+        }
+        tests
+            .iter()
+            .filter(|path| !has_passed(path))
+            .cloned()
+            .collect()
     }
 
     /// Stops trusting the records of those `failed` files that should have passed according to them.

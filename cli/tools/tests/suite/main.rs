@@ -15,6 +15,7 @@ mod elsewhere;
 mod evaluation;
 mod mix;
 mod mix_test;
+mod ordinary_mistakes;
 mod planted_files;
 mod project;
 mod quick_verdicts;

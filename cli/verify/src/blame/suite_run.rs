@@ -1,7 +1,7 @@
 //! What one `mix test` came to.
 
 use super::COMPILE_ERROR;
-use crate::{SuiteFailure, project_vm::VmStatus, tally::Tally};
+use crate::{EnvironmentLeak, SuiteFailure, project_vm::VmStatus, tally::Tally};
 
 #[derive(Debug, Clone)]
 pub struct SuiteRun {
@@ -9,6 +9,7 @@ pub struct SuiteRun {
     pub timed_out: bool,
     pub output: String,
     pub tally: Tally,
+    pub leaks: Vec<EnvironmentLeak>,
     /// The failures that belong to no test.
     pub suite_failures: Vec<SuiteFailure>,
     /// Says which of the VM's results could not be read. Such a run proves nothing.

@@ -31,6 +31,7 @@ fn run(words: &str) -> SuiteRun {
                 .contains("uncovered")
                 .then_some(SuiteFailure::CoverageThreshold),
         ),
+        leaks: Vec::new(),
         not_understood: words.contains("garbled").then(String::new),
         tally: Tally::read(&Vec::from_iter(lines).join("\n")),
     }

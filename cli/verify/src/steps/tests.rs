@@ -1,6 +1,7 @@
 //! The tests step: runs every test file that has no passing record for the present inputs.
 
 mod choice;
+mod leaks;
 mod namesakes;
 mod reruns;
 mod summary;
@@ -11,7 +12,7 @@ use aiex_contract::{StepStatus, VerdictStep};
 use aiex_project::{WorkspacePath, clock::unique_name};
 
 use crate::{
-    MixAnswer, MixRequest, VerdictPurpose,
+    EnvironmentLeak, MixAnswer, MixRequest, VerdictPurpose,
     attempt::{Attempt, within},
     blame::SuiteRun,
     builds::{self, Build},
@@ -43,6 +44,8 @@ struct TestsStep<'t> {
     runs: BTreeMap<WorkspacePath, PresentRuns>,
     /// The part of the time limit that is used up. Repeated runs do not count.
     spent: Duration,
+    /// What the runs of the present project have left changed.
+    leaks: Vec<EnvironmentLeak>,
 }
 
 /// One finished run of selected files.
@@ -92,6 +95,7 @@ pub(crate) fn run(
         summary: TestsSummary::new(attempt.request, old_failures),
         runs: BTreeMap::new(),
         spent: Duration::ZERO,
+        leaks: Vec::new(),
     };
     for project in suites {
         if let Some(step) = tests.run_suite(project)? {
@@ -122,6 +126,8 @@ impl TestsStep<'_> {
         let mut selection = choice::choose(attempt, &mut suite);
         let namesakes = namesakes::add_to(attempt, &suite, &mut selection);
 
+        suite.edited_tests = leaks::edited_tests(attempt, &suite, &selection);
+
         let words = attempt.mix_test_words(project);
         self.summary
             .begin(project, suite.layout.tests.len(), &selection, words);
@@ -143,6 +149,9 @@ impl TestsStep<'_> {
             return Ok(Some(failed));
         }
         if let Some(failed) = self.weigh_crashes(&mut suite, &selection)? {
+            return Ok(Some(failed));
+        }
+        if let Some(failed) = self.try_leaks(&mut suite, &selection)? {
             return Ok(Some(failed));
         }
 
@@ -294,6 +303,7 @@ impl TestsStep<'_> {
         }
         let failed = suite.record(&answer, &run.tally, &report, request.token.as_deref());
 
+        self.leaks.extend_from_slice(&run.leaks);
         self.spent += Duration::from_millis(answer.finished.duration_ms);
         self.runs
             .entry(suite.project.clone())

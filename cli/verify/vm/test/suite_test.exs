@@ -25,6 +25,30 @@ defmodule Aiex.SuiteTest do
            } = run.answer["files"]
   end
 
+  test "the files that leave the application environment changed are named" do
+    restores =
+      "Application.put_env(:shop, :b, 1); on_exit(fn -> Application.delete_env(:shop, :b) end)"
+
+    async = &String.replace(&1, "ExUnit.Case", "ExUnit.Case, async: true")
+
+    files = %{
+      "test/a_test.exs" => test_file("ATest", "Application.put_env(:shop, :a, 1)"),
+      "test/b_test.exs" => test_file("BTest", restores),
+      "test/c_test.exs" => async.(test_file("CTest", "Application.put_env(:shop, :c, 1)"))
+    }
+
+    [run] = ask(new(files), [suite()])
+
+    leaks =
+      for leak <- run.answer["leaks"], do: {leak["file"], leak["setting"], leak["is_concurrent"]}
+
+    assert for({file, setting, false} <- leaks, do: {file, setting}) == [
+             {"test/a_test.exs", ":shop, :a"}
+           ]
+
+    assert {"test/c_test.exs", ":shop, :c", true} in leaks
+  end
+
   test "a failed test hides no failure of the suite, and then no file gets a record" do
     helper = """
     ExUnit.start()

@@ -76,7 +76,15 @@ defmodule Aiex.Compile do
   defp everything(kinds, again?) do
     leads_nowhere? = &String.contains?(&1.message, kinds)
     Aiex.EditedFiles.reset()
-    known = warnings(Aiex.CompileTime.observe(:build, &compile/0))
+
+    # Mix has compiled the dependencies by path earlier, when it loaded their paths.
+    members = Aiex.Project.applications() -- Aiex.Project.path_dependencies()
+
+    known =
+      warnings(
+        Aiex.CompileReads.observe(members, fn -> Aiex.CompileTime.observe(:build, &compile/0) end)
+      )
+
     unload_redefined()
     others? = again? and Version.match?(System.version(), "< 1.15.0")
 

@@ -34,6 +34,7 @@ defmodule Aiex.EditedFiles do
            Aiex.Coverage.available?() and PrivateApi.problems() == [] and
              Enum.all?(projects, &plain?/1),
          true <- source_paths(projects) == Process.get(:source_paths),
+         false <- Aiex.CompileReads.changed?(),
          sources = Enum.flat_map(projects, &sources/1),
          changed = Aiex.StaleSources.changed(sources),
          true <- length(changed) <= @files_max and observed?(sources, changed),

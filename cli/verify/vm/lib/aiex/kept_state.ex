@@ -65,7 +65,10 @@ defmodule Aiex.KeptState do
     with [_ | _] = info <- :ets.info(id),
          true <-
            info[:size] > 0 and
-             info[:name] not in [Aiex.SuiteFiles | Aiex.PrivateApi.names(:application_table)],
+             info[:name] not in [
+               Aiex.SuiteFiles,
+               Aiex.EnvironmentLeaks | Aiex.PrivateApi.names(:application_table)
+             ],
          false <- :application.get_application(info[:owner]) in Enum.map(@runtime, &{:ok, &1}) do
       small? = info[:memory] <= @hashed_words_max and info[:protection] != :private
       [{{:ets, id}, {info[:size], info[:memory], small? && :erlang.phash2(:ets.tab2list(id))}}]

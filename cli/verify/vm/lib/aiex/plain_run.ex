@@ -25,7 +25,12 @@ defmodule Aiex.PlainRun do
     failures =
       if code == @suite_failed, do: [%{kind: :aborted, detail: "it exits with #{code}"}], else: []
 
-    Aiex.Message.answer(request.results, %{files: files, failures: failures, was_slowed: false})
+    Aiex.Message.answer(request.results, %{
+      files: files,
+      failures: failures,
+      leaks: [],
+      was_slowed: false
+    })
 
     case code do
       0 -> :ok

@@ -178,6 +178,10 @@ defmodule Aiex.Recorder do
 
   # Other files may call a module that a test file defines.
   defp answer({:define, module, file}, _from, state) do
+    # The module has so far run only for the file that defines it, as in an `@after_compile` callback.
+    # These calls were not counted, so they would otherwise count for all files.
+    Coverage.take(module)
+
     if state.counters, do: Enum.each(callable(module), &CallCounters.add(state.counters, &1))
     %{state | own: Map.put_new(state.own, module, {:defined, file})}
   end

@@ -6,7 +6,7 @@ defmodule Aiex.Suite do
   `suite_request.rs` describes the request, and `suite_report.rs` describes the answer.
   """
 
-  alias Aiex.{KeptTests, PrivateApi, Recorder, SuiteFiles, TestRun}
+  alias Aiex.{EnvironmentLeaks, KeptTests, PrivateApi, Recorder, SuiteFiles, TestRun}
 
   @doc "Runs the tests, and returns the status of the request."
   @spec run(map(), Path.t()) :: :ok | :tests_failed | :failed
@@ -36,6 +36,7 @@ defmodule Aiex.Suite do
     if request.partition, do: System.put_env("MIX_TEST_PARTITION", request.partition)
 
     SuiteFiles.new(request)
+    EnvironmentLeaks.new()
     if request.token, do: Recorder.start(request)
     # A run that is killed at its time limit keeps the files that have finished by then.
     {:ok, timer} = :timer.apply_after(request.report_after_ms, __MODULE__, :report, [:late])
@@ -47,6 +48,7 @@ defmodule Aiex.Suite do
     report(status)
     Recorder.stop()
     SuiteFiles.delete()
+    EnvironmentLeaks.delete()
     status
   end
 
@@ -142,6 +144,7 @@ defmodule Aiex.Suite do
 
     to_compile = Enum.reject(files, &is_map_key(kept, Path.expand(&1)))
     Recorder.begin_suite(to_compile != [] or Enum.count(kept, &KeptTests.async?/1) > 1)
+    EnvironmentLeaks.begin_concurrent()
     Enum.each(kept, &KeptTests.load/1)
     if request.in_order?, do: load_in_order(request.files, files)
 
@@ -149,6 +152,7 @@ defmodule Aiex.Suite do
       run.(if to_compile == [] and files != [], do: [empty_file(request)], else: to_compile)
 
     Recorder.end_suite()
+    EnvironmentLeaks.end_concurrent()
     SuiteFiles.finish(files, result, options)
 
     case result do
@@ -181,8 +185,16 @@ defmodule Aiex.Suite do
   @spec module_started(term(), ExUnit.TestModule.t()) :: term()
   def module_started(manager, module) do
     if SuiteFiles.running?() do
-      Process.put(__MODULE__, System.monotonic_time(:millisecond))
-      Recorder.begin_module(SuiteFiles.file_of(module.name), SuiteFiles.async?(module))
+      # ExUnit runs the other modules after all async modules.
+      async? = SuiteFiles.async?(module)
+      unless async?, do: EnvironmentLeaks.end_concurrent()
+
+      Process.put(
+        __MODULE__,
+        {System.monotonic_time(:millisecond), async?, EnvironmentLeaks.snapshot()}
+      )
+
+      Recorder.begin_module(SuiteFiles.file_of(module.name), async?)
     end
 
     PrivateApi.continue(:module_started, [manager, module])
@@ -191,7 +203,8 @@ defmodule Aiex.Suite do
   @doc "Notes the end of a test module, in the same process."
   @spec module_finished(term(), ExUnit.TestModule.t()) :: term()
   def module_finished(manager, module) do
-    if began = Process.delete(__MODULE__) do
+    with {began, async?, environment} <- Process.delete(__MODULE__) do
+      EnvironmentLeaks.end_job(SuiteFiles.file_of(module.name), async?, environment)
       Recorder.end_module(SuiteFiles.file_of(module.name))
       SuiteFiles.module_finished(module, System.monotonic_time(:millisecond) - began)
     end

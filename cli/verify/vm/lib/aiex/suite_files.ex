@@ -108,6 +108,7 @@ defmodule Aiex.SuiteFiles do
     %{
       files: files,
       failures: suite_failures(),
+      leaks: Aiex.EnvironmentLeaks.all(root),
       unrecorded_by: get(:unrecorded),
       was_slowed: noted?(:slowed)
     }
@@ -181,6 +182,7 @@ defmodule Aiex.SuiteFiles do
     if running?() and noted?({:open, file}) and
          :ets.insert_new(__MODULE__, {{:began, file}, now()}) do
       Process.put(__MODULE__, [file | loading])
+      Process.put({__MODULE__, file}, Aiex.EnvironmentLeaks.snapshot())
       Recorder.begin_loading(file)
     end
 
@@ -192,6 +194,7 @@ defmodule Aiex.SuiteFiles do
   defp handle(:stop, %{file: file}, [file | outer]) do
     Process.put(__MODULE__, outer)
     Recorder.end_loading(file)
+    Aiex.EnvironmentLeaks.end_job(file, true, Process.delete({__MODULE__, file}))
     KeptTests.write(file, get(:token))
     loaded(file, now() - get({:began, file}))
   end

@@ -132,9 +132,18 @@ defmodule Mix.Tasks.Aiex.Serve do
 
   defp dependencies do
     load = fn ->
-      unless Process.get(:compiled_dependencies), do: Aiex.StaleSources.mark_local_dependencies()
-      Process.put(:compiled_dependencies, true)
-      Mix.Task.run("loadpaths", [])
+      unless Process.put(:compiled_dependencies, true) do
+        own =
+          Enum.reject(Aiex.Project.path_dependencies(), fn {_app, root} ->
+            Aiex.Project.in_deps?(root)
+          end)
+
+        Aiex.CompileReads.observe(own, fn ->
+          Aiex.StaleSources.mark_local_dependencies()
+          Mix.Task.run("loadpaths", [])
+        end)
+      end
+
       Aiex.StaleSources.check_local_dependencies()
     end
 
