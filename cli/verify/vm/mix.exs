@@ -14,7 +14,7 @@ defmodule Aiex.Vm.MixProject do
   end
 
   def application do
-    [extra_applications: [:crypto, :ex_unit, :logger, :mix]]
+    [extra_applications: [:crypto, :ex_unit, :logger, :mix, :tools]]
   end
 
   defp paths(:test), do: ["lib", "test/support"]

@@ -5,6 +5,7 @@ pub mod measurement;
 pub mod mutation;
 mod project_types;
 mod test_gen;
+mod vm_modules;
 
 pub use error::Error;
 pub use test_gen::*;

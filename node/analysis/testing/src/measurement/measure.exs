@@ -5,20 +5,21 @@
 # memory and takes the place of the original.
 defmodule Aiex.Measure do
   @moduledoc false
-  import Aiex.Suite
+  import Aiex.NestedRun, only: [quietly: 1, run_modules: 2]
+  import Aiex.Units
   import Aiex.Wanted
 
   def run do
     Enum.each(subjects(), &check_source/1)
     base = load_files()
     own = load_candidates()
-    {red, green} = suite(base ++ own, []) |> Enum.split_with(&(&1.state in [:failed, :timed_out]))
+    {red, green} = run_modules(base ++ own, []) |> Enum.split_with(&(&1.state in [:failed, :timed_out]))
     for test <- red, do: say(measure: "failing", module: inspect(test.module), name: to_string(test.name))
     exclude = Keyword.get(ExUnit.configuration(), :exclude, []) ++ for(test <- red, do: {:test, test.name})
     ExUnit.configure(exclude: exclude)
     deadline = in_ms(budget_ms())
     until = if coverage_ms(), do: in_ms(coverage_ms()), else: deadline
-    reached = Aiex.Coverage.of(Enum.map(base, &whole(&1, green)) ++ tests(own, green), until)
+    reached = Aiex.Reach.of(Enum.map(base, &whole(&1, green)) ++ tests(own, green), until)
     deadline = if coverage_ms(), do: in_ms(budget_ms()), else: deadline
     if mutants() != [], do: Aiex.Mutants.judge_all(reached, deadline)
     say(measure: "finished")
@@ -48,7 +49,7 @@ defmodule Aiex.Measure do
   end
 
   defp load_files do
-    case aside(fn -> Kernel.ParallelCompiler.require(files() -- unrelated_files(), return_diagnostics: true) end) do
+    case quietly(fn -> Kernel.ParallelCompiler.require(files() -- unrelated_files(), return_diagnostics: true) end) do
       {:ok, modules, _warnings} -> test_modules(modules)
       {:error, [{file, _, message} | _], _} -> throw({:stopped, "#{Path.relative_to_cwd(file)}: #{message}"})
       {:error, [%{file: file, message: message} | _], _} -> throw({:stopped, "#{file}: #{message}"})
@@ -72,7 +73,7 @@ defmodule Aiex.Measure do
         []
 
       source ->
-        aside(fn -> Code.compile_string(source, "candidates_test.exs") end) |> Enum.map(&elem(&1, 0)) |> test_modules()
+        quietly(fn -> Code.compile_string(source, "candidates_test.exs") end) |> Enum.map(&elem(&1, 0)) |> test_modules()
     end
   end
 
@@ -84,6 +85,6 @@ defmodule Aiex.MeasureTest do
 
   @tag timeout: :infinity
   test "measures" do
-    Aiex.Suite.prepare(&Aiex.Measure.run/0)
+    Aiex.Units.prepare(&Aiex.Measure.run/0)
   end
 end

@@ -2,7 +2,8 @@
 # anew.
 defmodule Aiex.Mutants do
   @moduledoc false
-  import Aiex.Suite
+  import Aiex.NestedRun, only: [quietly: 1, restore_environment: 0]
+  import Aiex.Units
   import Aiex.Wanted
 
   @heap_limit_words 64_000_000
@@ -181,8 +182,8 @@ defmodule Aiex.Mutants do
 
     case {noticed, told} do
       {[], []} -> [end: "survived"]
-      {[], told} -> [end: "killed", by: Aiex.Coverage.judged(told)]
-      {_, told} -> [end: "killed", before: true, by: Aiex.Coverage.judged(told)]
+      {[], told} -> [end: "killed", by: Aiex.Reach.judged(told)]
+      {_, told} -> [end: "killed", before: true, by: Aiex.Reach.judged(told)]
     end
   end
 
@@ -235,7 +236,7 @@ defmodule Aiex.Mutants do
     end)
   end
 
-  defp unwarned(work), do: aside(fn -> Aiex.Diagnostics.discard(work) end)
+  defp unwarned(work), do: quietly(fn -> Aiex.Diagnostics.discard(work) end)
 
   defp same?(binaries, original) do
     code = fn all -> for {module, binary} <- all, do: {module, :beam_lib.md5(binary)} end

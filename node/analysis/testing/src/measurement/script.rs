@@ -6,6 +6,7 @@ use super::{
 };
 use crate::mutation::{Mutant, mutants, spread};
 use crate::test_gen::TestProposal;
+use crate::vm_modules::VM_MODULES;
 use aiex_graph::CodeGraph;
 use aiex_syntax::literal::quote;
 use aiex_syntax::source_provider::SourceText;
@@ -15,17 +16,13 @@ use std::collections::BTreeSet;
 const SCRIPT: &str = concat!(
     include_str!("wanted.exs"),
     "\n",
-    include_str!("json.exs"),
-    "\n",
     include_str!("diagnostics.exs"),
     "\n",
     include_str!("sandboxes.exs"),
     "\n",
-    include_str!("suite.exs"),
+    include_str!("units.exs"),
     "\n",
-    include_str!("cover.exs"),
-    "\n",
-    include_str!("coverage.exs"),
+    include_str!("reach.exs"),
     "\n",
     include_str!("exchange.exs"),
     "\n",
@@ -200,7 +197,8 @@ pub fn script(wanted: &MeasurementRequest) -> String {
         .collect();
     let coverage_ms = wanted.coverage_ms;
     let coverage_ms = coverage_ms.map_or_else(|| "nil".to_owned(), |time| time.to_string());
-    SCRIPT
+    [VM_MODULES, SCRIPT]
+        .concat()
         .replace("<budget_ms>", &wanted.budget_ms.to_string())
         .replace("<coverage_ms>", &coverage_ms)
         .replace(

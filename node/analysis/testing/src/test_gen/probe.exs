@@ -1,7 +1,7 @@
 # Tries calls and prints what happened, one JSON object per line. Needs nothing but what ships with Elixir 1.14 and later.
 defmodule Aiex.Probe do
   @moduledoc false
-  import Aiex.Json
+  import Aiex.Message.JSON, only: [encode: 1]
 
   @time_limit_ms 1_000
   @end_limit_ms 2_000
@@ -260,8 +260,8 @@ defmodule Aiex.Probe do
   defp pattern(_), do: "_"
 
   def report(id, fields) do
-    rest = Enum.map(fields, fn {key, value} -> [", ", json(Atom.to_string(key)), ": ", json(value)] end)
-    line = IO.iodata_to_binary(["{\"aiex_probe\": ", json(id), rest, "}"])
+    rest = Enum.map(fields, fn {key, value} -> [", ", encode(Atom.to_string(key)), ": ", encode(value)] end)
+    line = IO.iodata_to_binary(["{\"aiex_probe\": ", encode(id), rest, "}"])
     :persistent_term.put(__MODULE__, printed_bytes() + byte_size(line) + 2)
     IO.puts(["\n", line])
   end

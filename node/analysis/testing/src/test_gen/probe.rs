@@ -2,17 +2,14 @@
 //! line.
 
 use super::{CandidateCall, Expect, Purpose, Searched, TestBody, TestProposal, scenarios};
+use crate::vm_modules::VM_MODULES;
 use aiex_syntax::literal::{Literal, quote};
 
 /// Written for Elixir 1.14 and later, with nothing but what ships with it.
 const SCRIPT: &str = concat!(
-    include_str!("../measurement/json.exs"),
-    "\n",
     include_str!("../measurement/diagnostics.exs"),
     "\n",
     include_str!("probe.exs"),
-    "\n",
-    include_str!("../measurement/cover.exs"),
     "\n",
     include_str!("variations.exs"),
     include_str!("search.exs"),
@@ -55,7 +52,10 @@ pub fn probe_script(proposal: &TestProposal) -> String {
             &listed(proposal.searched.iter().map(searched)),
         )
         .replace("<words>", &listed(words));
-    format!("{script}\n{}\n{TEST}", scenarios::script(proposal))
+    format!(
+        "{VM_MODULES}{script}\n{}\n{TEST}",
+        scenarios::script(proposal)
+    )
 }
 
 fn listed(items: impl IntoIterator<Item = String>) -> String {

@@ -46,8 +46,8 @@ defmodule Aiex.Search do
     subjects = Enum.reject(subjects(), &(elem(&1, 0) in slow))
 
     if subjects != [] do
-      Aiex.Cover.start()
-      Aiex.Cover.instrument(@module)
+      Aiex.LineCoverage.start()
+      Aiex.LineCoverage.instrument(@module)
       :rand.seed(:exsss, {1, 2, 3})
 
       # `run`: by calls that can be told, or that tests make already; `seen`: by any call.

@@ -2,7 +2,8 @@ defmodule Aiex.Message.JSON do
   @moduledoc """
   A small JSON codec, because Elixir has none before 1.18.
 
-  It covers what Aiex's messages contain, so the only numbers are integers.
+  It covers what Aiex's messages contain, so the only numbers are integers. The scripts that
+  generate tests carry a copy of this file for a VM that lacks it, so it may use no other module of ours.
   """
 
   @typedoc "An atom is written as a string, and `{:encoded, json}` is written as it is."
@@ -39,13 +40,13 @@ defmodule Aiex.Message.JSON do
   # The first `length` bytes of `text` need no escape, and the first argument is what follows them.
   defp escape(<<>>, text, _length), do: text
 
-  defp escape(<<byte, rest::binary>>, text, length) when byte < 32 or byte in [?", ?\\],
+  defp escape(<<byte, rest::binary>>, text, length) when byte < 32 or byte in [?", ?\\, 127],
     do: [binary_part(text, 0, length), escaped(byte), escape(rest, rest, 0)]
 
   defp escape(<<_byte, rest::binary>>, text, length), do: escape(rest, text, length + 1)
 
   defp escaped(?\n), do: "\\n"
-  defp escaped(byte) when byte < 32, do: ["\\u00", Base.encode16(<<byte>>)]
+  defp escaped(byte) when byte < 32 or byte == 127, do: ["\\u00", Base.encode16(<<byte>>)]
   defp escaped(byte), do: [?\\, byte]
 
   defp value("null" <> rest), do: {nil, rest}

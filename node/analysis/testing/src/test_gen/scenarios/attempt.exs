@@ -5,7 +5,7 @@
 defmodule Aiex.Attempt do
   @moduledoc false
   @compile {:no_warn_undefined, :cover}
-  alias Aiex.{Probe, Sandboxes, Schemas, Suite}
+  alias Aiex.{NestedRun, Probe, Sandboxes, Schemas}
 
   @time_limit_ms 3_000
   @heap_limit_words 16_000_000
@@ -26,7 +26,7 @@ defmodule Aiex.Attempt do
     end
     """
 
-    compiled = Suite.aside(fn -> Code.compile_string(source) end)
+    compiled = NestedRun.quietly(fn -> Code.compile_string(source) end)
     {test, _} = List.keyfind(compiled, Aiex.AttemptTest, 0)
     environment = %{test.environment() | module: nil, function: nil}
     :ets.insert(__MODULE__, module: module, environment: environment)
@@ -51,7 +51,7 @@ defmodule Aiex.Attempt do
   def inside(work, seed \\ 0) do
     :ets.insert(__MODULE__, work: work, result: {:error, "ends its process"})
 
-    case Suite.suite([Aiex.AttemptTest], timeout: @time_limit_ms, seed: seed) do
+    case NestedRun.run_modules([Aiex.AttemptTest], timeout: @time_limit_ms, seed: seed) do
       [%{state: :timed_out}] -> {:error, :timed_out}
       _ -> :ets.lookup_element(__MODULE__, :result, 2)
     end

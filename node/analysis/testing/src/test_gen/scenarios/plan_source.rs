@@ -8,7 +8,7 @@ use aiex_syntax::literal::quote;
 
 /// Written for Elixir 1.14 and later, and for Ecto 3.5 and later.
 const MODULES: [&str; 11] = [
-    include_str!("../../measurement/suite.exs"),
+    include_str!("../../measurement/units.exs"),
     include_str!("schemas.exs"),
     include_str!("attempt.exs"),
     include_str!("fixtures.exs"),

@@ -27,7 +27,7 @@ defmodule Aiex.Scenarios do
   @output_bytes_max 28_000
 
   def run(plan) do
-    Aiex.Suite.prepare(fn ->
+    Aiex.Units.prepare(fn ->
       case Attempt.start(plan.module, plan.template, plan.repos) do
         :ok ->
           Enum.each(plan.recorded, &evaluate_again/1)
@@ -59,7 +59,7 @@ defmodule Aiex.Scenarios do
   end
 
   defp search_all(plan) do
-    Aiex.Suite.aside(fn -> Aiex.Cover.start() && Aiex.Cover.instrument(plan.module) end)
+    Aiex.NestedRun.quietly(fn -> Aiex.LineCoverage.start() && Aiex.LineCoverage.instrument(plan.module) end)
     Fixtures.discover(plan.fixtures)
     values = Mentions.read(Enum.flat_map(plan.subjects, & &1.code)).values
     last = now() + 3 * @budget_ms

@@ -1,8 +1,9 @@
 # Which lines and functions each test reaches.
-defmodule Aiex.Coverage do
+defmodule Aiex.Reach do
   @moduledoc false
   @compile {:no_warn_undefined, :cover}
-  import Aiex.Suite
+  import Aiex.NestedRun, only: [quietly: 1, restore_environment: 0]
+  import Aiex.Units
   import Aiex.Wanted
 
   # With more modules than these, whole test modules are judged instead of single tests.
@@ -10,7 +11,7 @@ defmodule Aiex.Coverage do
 
   # Gives the functions that each unit reaches: {unit, [{subject, function}]}. Units that reach none are left out.
   def of(units, deadline) do
-    aside(&Aiex.Cover.start/0)
+    quietly(&Aiex.LineCoverage.start/0)
 
     modules =
       for {_, _, _, functions} <- subjects(), {module, _, _, _, _} <- functions, uniq: true, do: Module.concat([module])
@@ -28,7 +29,7 @@ defmodule Aiex.Coverage do
         reach(unit, compiled, all)
       end)
 
-    aside(fn -> :cover.stop() end)
+    quietly(fn -> :cover.stop() end)
     hit = for {_, hit, _} <- reached, line <- hit, into: MapSet.new(at_start), do: line
     Enum.each(Enum.with_index(subjects()), &say_lines(&1, all, hit))
     if candidates(), do: say_before(reached, at_start)
@@ -98,7 +99,7 @@ defmodule Aiex.Coverage do
 
   defp functions(lines), do: lines |> Enum.map(&{elem(&1, 0), elem(&1, 1)}) |> Enum.uniq()
 
-  defp instrument(module), do: aside(fn -> Aiex.Cover.instrument(module) end)
+  defp instrument(module), do: quietly(fn -> Aiex.LineCoverage.instrument(module) end)
 
   # {subject, function, line} => calls, for lines inside the functions under measurement.
   defp lines(compiled) do
