@@ -3,8 +3,8 @@
 //! Everything here only reads. The questions are shell scripts, and the caller's [`ScriptRunner`] decides where they run.
 //! The program runs them in the sandbox, and tests run them with plain Git.
 
-mod base;
 mod changes;
+mod commit_base;
 mod directories;
 mod events;
 mod lfs;
@@ -15,8 +15,8 @@ mod tips;
 mod unmerged_commits;
 mod watch;
 
-pub use base::{CommitBase, base_of_commit};
 pub use changes::{BaseCommit, ChangeScope, ChangedTexts, changed_texts, partly_staged};
+pub use commit_base::{CommitBase, base_of_commit};
 pub use directories::{borrowed_objects, git_directories, main_checkout, other_worktrees};
 pub use events::GitState;
 pub use tips::GitTips;

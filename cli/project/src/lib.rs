@@ -32,7 +32,7 @@ pub use lock::Lock;
 pub use mix_projects::MixProjects;
 pub use path::{PATH_BYTES_MAX, WorkspacePath};
 pub use scratch_directory::ScratchDirectory;
-pub use surroundings::{SiblingEntry, Surroundings, Survey, is_outside_name, name_from};
+pub use surroundings::{SiblingEntry, SurroundingTree, Survey, is_outside_name, name_from};
 pub use text_stream::TextStream;
 pub use tree_watch::TreeWatch;
 pub use walk::{WALK_ENTRIES_MAX, Walk, WalkFilter, walk};

@@ -21,7 +21,7 @@ const ENTRIES_MAX: usize = 1_000_000;
 
 /// The work tree around a project.
 #[derive(Debug, Clone)]
-pub struct Surroundings {
+pub struct SurroundingTree {
     top: PathBuf,
     project: PathBuf,
     /// The ignore rules at the top.
@@ -37,7 +37,7 @@ pub struct Survey {
     pub stamp: u64,
 }
 
-/// An entry about which the caller of [`Surroundings::survey`] decides.
+/// An entry about which the caller of [`SurroundingTree::survey`] decides.
 pub struct SiblingEntry<'e> {
     pub path: &'e Path,
     name: &'e OsStr,
@@ -46,13 +46,13 @@ pub struct SiblingEntry<'e> {
 
 /// One walk through the surroundings.
 struct Surveyor<'s> {
-    surroundings: &'s Surroundings,
+    surroundings: &'s SurroundingTree,
     is_private: &'s dyn Fn(&SiblingEntry<'_>) -> bool,
     entries: usize,
     stamp: ChangeStamp,
 }
 
-impl Surroundings {
+impl SurroundingTree {
     /// Returns `None` if the project is the top of its repository, or is no part of a repository that may be lent.
     ///
     /// A repository that holds the `home` directory is never lent. Both paths must be free of links.
@@ -253,7 +253,7 @@ mod tests {
     }
 
     fn survey(top: &Path) -> Survey {
-        let surroundings = Surroundings::find(&top.join("apps/api"), None).unwrap();
+        let surroundings = SurroundingTree::find(&top.join("apps/api"), None).unwrap();
         surroundings.survey(&|entry| entry.path.ends_with("private"))
     }
 
@@ -267,11 +267,11 @@ mod tests {
         let (_place, top) = repository(&[(".gitignore", "/scratch"), ("scratch/try/mix.exs", "")]);
         let project = top.join("apps/api");
 
-        assert!(Surroundings::find(&project, None).is_some());
-        assert!(Surroundings::find(&project, Some(&top)).is_none());
-        assert!(Surroundings::find(&project, Some(&top.join("apps"))).is_none());
-        assert!(Surroundings::find(&top.join("scratch/try"), None).is_none());
-        assert!(Surroundings::find(&top, None).is_none());
+        assert!(SurroundingTree::find(&project, None).is_some());
+        assert!(SurroundingTree::find(&project, Some(&top)).is_none());
+        assert!(SurroundingTree::find(&project, Some(&top.join("apps"))).is_none());
+        assert!(SurroundingTree::find(&top.join("scratch/try"), None).is_none());
+        assert!(SurroundingTree::find(&top, None).is_none());
     }
 
     #[test]

@@ -8,7 +8,7 @@ use std::{
 };
 
 use aiex_contract::{Need, PathRule};
-use aiex_project::{SiblingEntry, Surroundings, Survey, file_copy::relative_link};
+use aiex_project::{SiblingEntry, SurroundingTree, Survey, file_copy::relative_link};
 use aiex_sandbox::{Access, Mount};
 
 use super::super::{Executor, may_hold_secrets};
@@ -16,7 +16,7 @@ use crate::error::Result;
 
 /// The surroundings, with the rules that close some of their files.
 pub(in crate::executor) struct LentSurroundings {
-    pub(super) tree: Surroundings,
+    pub(super) tree: SurroundingTree,
     home: Option<PathBuf>,
     /// Aiex's own directories.
     own: Vec<PathBuf>,
@@ -62,7 +62,7 @@ impl Executor {
 
         let home = self.config.variables.get("HOME");
         let home = home.and_then(|home| Path::new(home).canonicalize().ok());
-        let tree = Surroundings::find(&self.config.project_root, home.as_deref())?;
+        let tree = SurroundingTree::find(&self.config.project_root, home.as_deref())?;
 
         let rules = [
             &self.rules.restrictions.unreadable[..],
