@@ -60,13 +60,16 @@ pub(crate) fn run(attempt: &Attempt<'_>) -> Option<RehearsedStep> {
             .changes
             .iter()
             .any(|change| is_migration(&change.path));
-    let named = Vec::from_iter(
-        attempt
-            .request
-            .paths
-            .iter()
-            .filter(|path| is_migration(path)),
-    );
+
+    // A person may name a migration that has not changed, in order to get its statements and advice.
+    let given = attempt
+        .request
+        .tests
+        .paths
+        .iter()
+        .map(|(path, _lines)| path.to_string());
+    let named = attempt.request.paths.iter().cloned().chain(given);
+    let named = Vec::from_iter(named.filter(|path| is_migration(path)));
     if named.is_empty() && !has_changed {
         return None;
     }
@@ -76,7 +79,7 @@ pub(crate) fn run(attempt: &Attempt<'_>) -> Option<RehearsedStep> {
         .into_iter()
         .filter(|path| !attempt.text(path).is_empty());
     let mut wanted =
-        WantedMigrations::from_iter(present.map(|path| (path.clone(), MigrationChange::Unchanged)));
+        WantedMigrations::from_iter(present.map(|path| (path, MigrationChange::Unchanged)));
     for change in unreleased
         .iter()
         .filter(|change| is_migration(&change.path))
