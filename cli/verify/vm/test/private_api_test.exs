@@ -72,6 +72,8 @@ defmodule Aiex.PrivateApiTest do
       found =
         for file <- Path.wildcard("lib/**/*.ex") -- ["lib/aiex/private_api.ex"],
             name <- private_names(File.read!(file)),
+            # This is the name of a library's compiler, and no module of Elixir.
+            name != ":elixir_make",
             do: "#{file}: #{name}"
 
       assert found == []

@@ -130,6 +130,7 @@ defmodule Aiex.Compile do
     System.put_env(@erlang_options, System.get_env(@erlang_options, @unoptimised))
     # Unloading an application makes OTP read the list of its modules again.
     for member <- projects, member[:app], do: Aiex.VmState.unload(member[:app])
+    Aiex.NativeBuild.remove_outdated()
     Aiex.StaleSources.await_next_second()
     purge = ["--purge-consolidation-path-if-stale", Mix.Project.consolidation_path(config)]
 
