@@ -1,5 +1,10 @@
 //! Gives a verdict: takes the steps in order, and says for each step that is not taken why it is not.
 
+#[cfg(test)]
+mod recorded_runner;
+#[cfg(test)]
+mod step_tests;
+
 use aiex_contract::{MIGRATIONS_STEP, Obstacle, StepStatus, Verdict, VerdictOutcome, VerdictStep};
 use aiex_project::{MixProjects, Root};
 
