@@ -56,8 +56,13 @@ pub(crate) struct RawRun {
 impl RawRun {
     /// Whether it came to an end with results: otherwise nothing could be compiled or started, or the time was over.
     pub(crate) fn is_usable(&self) -> bool {
-        !self.timed_out && (self.succeeded || !self.lines.is_empty())
+        !self.timed_out && (self.succeeded || has_results(&self.lines))
     }
+}
+
+/// Returns true if the formatter has reported anything. Its first line only has the version, and comes before any test is loaded.
+pub(crate) fn has_results(lines: &str) -> bool {
+    lines.lines().nth(1).is_some()
 }
 
 /// Joins the runs.

@@ -18,7 +18,7 @@ use crate::{
     access_log::AccessLog,
     error::{Error, Result},
     fake_environment::{self, FakeMachine, Variables},
-    test_report::{FORMATTER_MODULE, RawRun, into_json, joined},
+    test_report::{FORMATTER_MODULE, RawRun, has_results, into_json, joined},
 };
 
 /// Time one run gets unless the call says otherwise; the first one may compile the project.
@@ -123,7 +123,7 @@ impl Executor {
                 return Ok((joined(path.as_str(), &[]), Some(blocked)));
             }
             // what does not compile once will not compile with another seed
-            let hopeless = run.lines.is_empty() && !run.succeeded;
+            let hopeless = !has_results(&run.lines) && !run.succeeded;
             runs.push(run);
             if hopeless {
                 break;
@@ -140,7 +140,7 @@ impl Executor {
             return None;
         }
         let blocked = obstacles::explain(&run.needs, &run.output, self);
-        if run.lines.is_empty() {
+        if !has_results(&run.lines) {
             return match blocked {
                 Some(blocked) if blocked.is_certain => Some(blocked),
                 // what the file raises while it is loaded is its own fault
@@ -241,7 +241,7 @@ impl Executor {
             exchange.text(RESULTS_FILE).unwrap_or_default(),
             finished.combined(),
         );
-        if lines.is_empty() && self.lend_own_dependencies(copy, trial.project, &output) {
+        if !has_results(&lines) && self.lend_own_dependencies(copy, trial.project, &output) {
             return self.run_once(copy, trial, words, variables);
         }
         Ok(RawRun {
