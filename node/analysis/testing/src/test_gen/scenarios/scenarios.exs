@@ -59,7 +59,10 @@ defmodule Aiex.Scenarios do
   end
 
   defp search_all(plan) do
-    Aiex.NestedRun.quietly(fn -> Aiex.LineCoverage.start() && Aiex.LineCoverage.instrument(plan.module) end)
+    Aiex.NestedRun.quietly(fn ->
+      Aiex.LineCoverage.start() && Aiex.LineCoverage.instrument(plan.module)
+    end)
+
     Fixtures.discover(plan.fixtures)
     values = Mentions.read(Enum.flat_map(plan.subjects, & &1.code)).values
     last = now() + 3 * @budget_ms
