@@ -114,3 +114,22 @@ fn a_file_that_fails_in_spite_of_its_record_is_never_left_out_again() {
     pass(&mut map, [1, 1], false);
     assert!(runs(&TestMap::from_bytes(&map.to_bytes()), 1, false));
 }
+
+#[test]
+fn a_map_of_format_1_keeps_its_records_but_leaves_no_file_out() {
+    // The fields of a record were its own inputs, its shared inputs, its duration and whether it was warm.
+    let rates = Input::File("rates.csv".to_owned());
+    let record = (vec![0_u32], Vec::<u32>::new(), 5_u64, false);
+    let stored = (
+        vec![(&rates, 1_u64)],
+        BTreeMap::from([(TEST, vec![record])]),
+    );
+
+    let body = postcard::to_stdvec(&stored).unwrap();
+    let checksum = blake3::hash(&body);
+    let map =
+        TestMap::from_bytes(&[b"aiex test map 1\n", &checksum.as_bytes()[..], &body].concat());
+
+    assert_eq!(map.users(|input| *input == rates)[TEST], Some(5));
+    assert!(runs(&map, 1, false));
+}
