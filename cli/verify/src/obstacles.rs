@@ -18,6 +18,7 @@ const OF_THE_SHELL: [&str; 18] = [
 /// What Mix says when dependencies are not fetched, or not the locked ones.
 const NOT_FETCHED: [&str; 2] = ["Unchecked dependencies", "run \"mix deps.get\""];
 pub const FETCH: &str = "run: mix deps.get; a `path:` dependency outside the repository needs read_outside in your config.toml";
+pub(crate) const INSTALL_HEX: &str = "run: mix local.hex && mix local.rebar";
 const NOT_CONNECTED: [&str; 4] = [
     "econnrefused",
     "connection refused",
@@ -376,7 +377,7 @@ fn dependencies(output: &str) -> Option<Blocked> {
     if says(&NO_HEX) {
         return Some(Blocked::new(
             "Hex or rebar is not installed for this Elixir",
-            "run: mix local.hex && mix local.rebar",
+            INSTALL_HEX,
         ));
     }
     let named = output.lines().filter_map(|line| line.strip_prefix("* "));

@@ -105,7 +105,9 @@ fn compile_if_set_up(
 
     match compile_build(compiler, build) {
         Err(CompileFailure::Blocked(blocked))
-            if is_unused && blocked.obstacle.remedy == obstacles::FETCH =>
+            if is_unused
+                && [obstacles::FETCH, obstacles::INSTALL_HEX]
+                    .contains(&&*blocked.obstacle.remedy) =>
         {
             runner.memory().not_set_up.insert(build.directory.clone());
             Err(not_fetched())
