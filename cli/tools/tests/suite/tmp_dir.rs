@@ -1,4 +1,4 @@
-//! What tests leave in `tmp/` does not reach later runs, and the person's files there stay.
+//! What tests leave in their `tmp_dir` does not reach later runs. The other files in `tmp/` are the person's.
 
 use aiex_contract::VerdictOutcome;
 use aiex_tools::{BaseTree, ToolStatus, VerdictPurpose, VerdictRequest, describe};
@@ -34,7 +34,7 @@ fn check_passes_twice(project: &Project) {
 }
 
 #[test]
-fn each_run_of_an_umbrella_starts_with_only_the_unignored_files_in_tmp() {
+fn each_run_of_an_umbrella_gets_empty_directories_and_its_reports_stay() {
     let project = Project::new();
     let mix_file = |name: &str, settings: &str| {
         format!(
@@ -44,11 +44,11 @@ fn each_run_of_an_umbrella_starts_with_only_the_unignored_files_in_tmp() {
     project.put("mix.exs", &mix_file("All", r#"apps_path: "apps""#));
     project.put("apps/git/mix.exs", &mix_file("Git", "app: :git"));
     project.put("apps/git/test/test_helper.exs", "ExUnit.start()\n");
-    project.put("apps/git/.gitignore", "/tmp/*\n!/tmp/seed\n");
-    project.put("apps/git/tmp/seed", "a");
+    project.put("apps/git/.gitignore", "/tmp\n");
+    project.put("apps/git/tmp/CheckoutTest/earlier/.git/HEAD", "");
     project.put("apps/git/tmp/notes", "the person's");
 
-    let lists = r#"assert Enum.sort(File.ls!("tmp")) == ["CheckoutTest", "seed"]; File.write!("tmp/left", "")"#;
+    let lists = r#"refute File.exists?("tmp/CheckoutTest/earlier"); File.write!("tmp/report", "x", [:append])"#;
     put_test(
         &project,
         "apps/git",
@@ -57,6 +57,7 @@ fn each_run_of_an_umbrella_starts_with_only_the_unignored_files_in_tmp() {
 
     check_passes_twice(&project);
     assert_eq!(project.text("apps/git/tmp/notes"), "the person's");
+    assert_eq!(project.text("apps/git/tmp/report"), "xx");
 }
 
 #[test]

@@ -1,6 +1,6 @@
-//! Gives each VM an empty `tmp/` of its own, so that no run depends on what an earlier run has left there.
+//! Gives each VM its own empty directories for ExUnit's `tmp_dir`, so that no run depends on what an earlier one left there.
 //!
-//! ExUnit makes a test's `tmp_dir` in that folder. The person's files in it are covered, and never deleted.
+//! The rest of `tmp/` is the project's real folder, because tests and formatters also write reports to it.
 
 use std::{
     fs::{self, File},
@@ -33,7 +33,7 @@ pub(super) struct PrivateTmp<'t> {
 }
 
 impl PrivateTmp<'_> {
-    /// Returns the mounts that cover the `tmp/` folders of a job's Mix project with new directories in `store`.
+    /// Returns the mounts that cover ExUnit's folders in a job's Mix project with new directories in `store`.
     pub(super) fn mounts(
         &self,
         job: &Job,
@@ -95,7 +95,7 @@ impl PrivateTmp<'_> {
         Some((&mount.to, tree))
     }
 
-    /// Returns the `tmp/` of a project, and those of its applications if it is an umbrella.
+    /// Returns the folders `tmp/MODULE` of a project, and those of its applications if it is an umbrella.
     fn folders(&self, project: &WorkspacePath) -> Vec<WorkspacePath> {
         let root = self.tools.workspace.project();
         let mix_file = read_mix_file(&root.text_or_empty(project.child("mix.exs").as_str()));
@@ -108,7 +108,16 @@ impl PrivateTmp<'_> {
             let applications = names(&root.location().join(apps.as_str()));
             projects.extend(applications.iter().map(|name| apps.child(name)));
         }
-        projects.iter().map(|project| project.child(TMP)).collect()
+
+        let of_modules = |tmp: WorkspacePath| {
+            let mut entries = names(&root.location().join(tmp.as_str()));
+            entries.retain(|name| name.starts_with(char::is_uppercase));
+            Vec::from_iter(entries.iter().map(|name| tmp.child(name)))
+        };
+        projects
+            .iter()
+            .flat_map(|project| of_modules(project.child(TMP)))
+            .collect()
     }
 
     /// Makes the new directory, with the files of `folder` that Git does not ignore. Those are a part of the project.
