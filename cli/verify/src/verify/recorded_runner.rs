@@ -325,7 +325,7 @@ impl Runner for RecordedRunner {
     }
 
     fn has_dependencies(&self, _project: &WorkspacePath) -> bool {
-        true
+        false
     }
 
     fn dependencies_hash(&self, _project: &WorkspacePath) -> String {

@@ -216,3 +216,22 @@ fn missing_dependencies_are_not_blamed_on_the_format() {
 
     check(&verdict, "not checked", "mix deps.get");
 }
+
+#[test]
+fn an_unchanged_nested_project_that_needs_hex_is_left_out_and_named() {
+    let runner = project();
+    runner.write("bench/mix.exs", r#"defp deps, do: [{:shop, path: ".."}]"#);
+
+    // A build that fails is tried once more, project by project.
+    let needs_hex = Exchange::compile(&[]).failing(VmStatus::Dependencies, "Could not find Hex");
+    let exchanges = [
+        Exchange::compile(&[]),
+        needs_hex.clone(),
+        needs_hex,
+        Exchange::layout(&[TEST]),
+        run(true),
+    ];
+
+    let verdict = verify_change(&runner, RATES, true, &exchanges);
+    check(&verdict, "passed", "bench was neither compiled nor tested");
+}
