@@ -83,6 +83,31 @@ pub fn format_texts(
     Ok(results)
 }
 
+/// Returns why the formatter does not load for this path in an earlier tree, or `None` if that is not known to be so.
+pub(crate) fn why_unavailable_in(
+    runner: &dyn Runner,
+    tree: &aiex_checkpoints::Overlay,
+    path: &str,
+) -> Option<String> {
+    let path = WorkspacePath::parse(path).ok()?;
+    let project = project_with_rules(runner, &path);
+    let texts = vec![TextToFormat {
+        path: path.relative_to(&project).to_owned(),
+        text: String::new(),
+    }];
+
+    let _lock = runner.lock_build("test").ok()?;
+    let copy = runner.copy(crate::CopyKind::Earlier, tree).ok()?;
+    let answer = copy
+        .ask_mix(&MixRequest::new(&project, VmRequest::Format { texts }))
+        .ok()?;
+
+    match read_results(&answer, 1).pop()? {
+        Err(FormatProblem::Unavailable(message)) => Some(message),
+        Ok(_) | Err(FormatProblem::Refused(_) | FormatProblem::NoInput) => None,
+    }
+}
+
 /// What `Aiex.Format` answers for one text.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]

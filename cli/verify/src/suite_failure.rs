@@ -9,7 +9,11 @@ pub(crate) const ABORTED: &str = "Test suite aborted after successful execution 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum SuiteFailure {
-    CoverageThreshold,
+    CoverageThreshold {
+        /// The coverage that Mix has printed, in hundredths of a percent.
+        #[serde(skip)]
+        hundredths: Option<u32>,
+    },
     /// The test files have warnings, and `--warnings-as-errors` was given.
     Warnings {
         /// The first line of each warning. These come from the output, because Mix keeps them to itself.
@@ -17,24 +21,20 @@ pub enum SuiteFailure {
         lines: Vec<String>,
     },
     /// A callback of `ExUnit.after_suite/1` has failed.
-    AfterSuite {
-        detail: String,
-    },
+    AfterSuite { detail: String },
     /// A hook of `System.at_exit/1` has failed.
-    ExitHook {
-        detail: String,
-    },
+    ExitHook { detail: String },
     /// Something has ended Mix after the tests had run, such as a coverage tool or a later step of an alias.
-    Aborted {
-        detail: String,
-    },
+    Aborted { detail: String },
 }
 
 impl SuiteFailure {
     /// Returns the name under which the failure is listed among failed tests.
     pub(crate) fn label(&self) -> String {
         let (what, detail) = match self {
-            Self::CoverageThreshold => return "the suite misses its coverage threshold".to_owned(),
+            Self::CoverageThreshold { .. } => {
+                return "the suite misses its coverage threshold".to_owned();
+            }
             Self::Warnings { .. } => {
                 return "the test files have warnings, which count as errors".to_owned();
             }
@@ -51,7 +51,14 @@ impl SuiteFailure {
         let words = |text: &str| text.replace(|letter: char| letter.is_ascii_digit(), "");
 
         match (self, old) {
-            (Self::CoverageThreshold, Self::CoverageThreshold) => true,
+            (
+                Self::CoverageThreshold {
+                    hundredths: Some(now),
+                },
+                Self::CoverageThreshold {
+                    hundredths: Some(before),
+                },
+            ) => now >= before,
             (Self::Warnings { lines }, Self::Warnings { lines: old }) => {
                 without_partners(lines, old, |line, old| line == old).is_empty()
             }
@@ -70,8 +77,20 @@ pub(crate) fn new_since(failures: &[SuiteFailure], old: &[SuiteFailure]) -> Vec<
     without_partners(failures, old, SuiteFailure::is_explained_by)
 }
 
-/// Completes the failures that the VM has reported with the warnings in the run's output.
+/// Completes the failures that the VM has reported with the coverage and the warnings in the run's output.
 pub(crate) fn with_warnings(mut failures: Vec<SuiteFailure>, output: &str) -> Vec<SuiteFailure> {
+    // Mix prints one such line for each application that misses its threshold.
+    let mut printed = output
+        .lines()
+        .filter_map(|line| line.trim().strip_prefix("Coverage:")?.strip_suffix('%'));
+    for failure in &mut failures {
+        if let SuiteFailure::CoverageThreshold { hundredths } = failure {
+            *hundredths = printed
+                .next()
+                .and_then(|percent| percent.trim().replace('.', "").parse().ok());
+        }
+    }
+
     let count = failures.len();
     failures.retain(|failure| !matches!(failure, SuiteFailure::Warnings { .. }));
     let may_have_warnings = failures.len() < count;
@@ -117,10 +136,29 @@ mod tests {
     }
 
     #[test]
+    fn coverage_that_has_dropped_or_is_not_known_is_a_new_failure() {
+        let run = |output: &str| {
+            with_warnings(
+                vec![SuiteFailure::CoverageThreshold { hundredths: None }],
+                output,
+            )
+        };
+        let (lower, higher) = (run("    Coverage:   9.50%"), run("    Coverage:   80.00%"));
+
+        assert_eq!(new_since(&higher, &lower), []);
+        assert_eq!(new_since(&lower, &higher), lower);
+        assert_eq!(new_since(&run(""), &run("")), run(""));
+    }
+
+    #[test]
     fn one_application_that_missed_its_threshold_does_not_explain_two() {
         let two = [
-            SuiteFailure::CoverageThreshold,
-            SuiteFailure::CoverageThreshold,
+            SuiteFailure::CoverageThreshold {
+                hundredths: Some(5_000),
+            },
+            SuiteFailure::CoverageThreshold {
+                hundredths: Some(5_000),
+            },
         ];
 
         assert_eq!(new_since(&two, &two[..1]).len(), 1);

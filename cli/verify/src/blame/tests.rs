@@ -26,11 +26,11 @@ fn run(words: &str) -> SuiteRun {
         timed_out: words == "late",
         output,
         was_slowed: words.contains("traced"),
-        suite_failures: Vec::from_iter(
-            words
-                .contains("uncovered")
-                .then_some(SuiteFailure::CoverageThreshold),
-        ),
+        suite_failures: Vec::from_iter(words.contains("uncovered").then_some(
+            SuiteFailure::CoverageThreshold {
+                hundredths: Some(5_000),
+            },
+        )),
         leaks: Vec::new(),
         not_understood: words.contains("garbled").then(String::new),
         tally: Tally::read(&Vec::from_iter(lines).join("\n")),

@@ -81,7 +81,8 @@ fn findings(attempt: &Attempt<'_>, not_elixir: &[String]) -> Result<Vec<Finding>
     known.extend(are_formatted(attempt.runner, &texts_before)?);
 
     let are_rules = |change: &FileChange| RULES.iter().any(|rules| change.path.ends_with(rules));
-    let has_new_rules = attempt.changes.iter().any(are_rules);
+    let has_new_rules =
+        attempt.changes.iter().any(are_rules) && !was_broken_before(attempt, &texts_after, &known);
 
     let judge_change = |change: &FileChange| {
         let after = is_formatted(text_of(change, &change.after), &known)?;
@@ -94,6 +95,24 @@ fn findings(attempt: &Attempt<'_>, not_elixir: &[String]) -> Result<Vec<Finding>
         judge(change, before, after, has_new_rules)
     };
     Ok(suspects.into_iter().filter_map(judge_change).collect())
+}
+
+/// Returns true if the formatter does not load, and fails with the same message without the change.
+fn was_broken_before(
+    attempt: &Attempt<'_>,
+    texts: &[FileText<'_>],
+    known: &BTreeMap<String, IsFormatted>,
+) -> bool {
+    let broken = texts.iter().find_map(|text| match known.get(&text.hash()) {
+        Some(Err(FormatProblem::Unavailable(message))) => Some((text.path, message)),
+        _ => None,
+    });
+    let (Some((path, message)), Some(tree)) = (broken, attempt.request.base.without_work.first())
+    else {
+        return false;
+    };
+
+    crate::formatter::why_unavailable_in(attempt.runner, tree, path).as_ref() == Some(message)
 }
 
 fn text_of<'c>(change: &'c FileChange, version: &'c Option<String>) -> Option<FileText<'c>> {

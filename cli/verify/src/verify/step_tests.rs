@@ -207,6 +207,7 @@ fn missing_dependencies_are_not_blamed_on_the_format() {
             "mix format",
             &json!([{"unavailable": "Can't continue due to errors on dependencies"}]),
         ),
+        Exchange::new("mix format", &json!([{"formatted": ""}])).in_base(),
         Exchange::compile(&[]).failing(
             VmStatus::Dependencies,
             "Unchecked dependencies for environment test:",
@@ -234,4 +235,28 @@ fn an_unchanged_nested_project_that_needs_hex_is_left_out_and_named() {
 
     let verdict = verify_change(&runner, RATES, true, &exchanges);
     check(&verdict, "passed", "bench was neither compiled nor tested");
+}
+
+#[test]
+fn a_formatter_that_the_base_cannot_load_either_fails_no_change() {
+    let runner = project();
+    runner.write("mix.exs", "changed");
+    let change = FileChange {
+        path: "mix.exs".to_owned(),
+        before: None,
+        after: Some("changed".to_owned()),
+    };
+    let request = VerdictRequest::new(VerdictPurpose::Request, BaseTree::before(&[change]));
+
+    let broken = Exchange::new("mix format", &json!([{"unavailable": "the plugin raises"}]));
+    let exchanges = [
+        broken.clone(),
+        broken.in_base(),
+        Exchange::compile(&[]),
+        Exchange::layout(&[TEST]),
+        run(true),
+    ];
+    let verdict = runner.replay(&exchanges, |runner| verify(&request, runner).verdict);
+
+    check(&verdict, "passed", "format skipped: the plugin raises");
 }
