@@ -43,7 +43,8 @@ class Stage:
         self.recording = Lock()
         self.states: dict[Start, Path] = {}
         self.scripts: list[Path] = []
-        self.scripts = list(self.recorded(Dependency.NONE).glob("sandbox/home/aiex.exs*"))
+        self.scripts = list(self.recorded(Dependency.NONE).glob("sandbox/home/*-aiex.exs-*"))
+        assert self.scripts, "the compiled scripts of the VM were not found, so each history would compile them again"
 
     def developer(self, folder: Path, start: Start) -> Developer:
         """Returns a developer with the first tree, grants and the VM's compiled scripts, but no test map."""
@@ -57,8 +58,7 @@ class Stage:
         for private in (developer.tools_state(), home.parent, home):
             private.mkdir(mode=0o700, exist_ok=True)
         for script in self.scripts:
-            copy = shutil.copytree if script.is_dir() else shutil.copy2
-            copy(script, home / script.name)
+            shutil.copy2(script, home / script.name)
         return developer
 
     def give_map(self, developer: Developer, start: Start) -> None:

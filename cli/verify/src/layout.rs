@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::{is_checked, is_elixir};
+use crate::{is_checked, is_elixir, outside_files::OutsideRead};
 
 /// Paths are relative to the workspace.
 #[derive(Debug, Default)]
@@ -27,6 +27,8 @@ pub struct Layout {
     pub(crate) outside_directories: Vec<PathBuf>,
     /// A test file that lies outside of the workspace, as the VM sees it.
     pub(crate) outside_test: Option<PathBuf>,
+    /// What the project has looked at outside of its directory, while it was configured and compiled.
+    pub(crate) outside_reads: Vec<OutsideRead>,
     directories: Vec<String>,
     compiled: BTreeSet<String>,
 }
@@ -43,6 +45,7 @@ pub(crate) struct ListedLayout {
     directories: Vec<PathBuf>,
     compiled: Vec<PathBuf>,
     tests: Vec<PathBuf>,
+    outside_reads: Vec<OutsideRead>,
 }
 
 impl Layout {
@@ -68,6 +71,7 @@ impl Layout {
                 .cloned()
                 .collect(),
             outside_test: listed.tests.iter().find(is_outside).cloned(),
+            outside_reads: listed.outside_reads,
         }
     }
 

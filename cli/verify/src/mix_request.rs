@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use crate::{
     VmRequest,
     blame::SuiteRun,
+    outside_files::OutsideRead,
     project_vm::{PROGRESS, VmStatus},
     suite_failure,
     suite_report::SuiteReport,
@@ -116,6 +117,14 @@ impl MixAnswer {
         Tally::read(&self.text("tests").unwrap_or_default())
     }
 
+    /// Returns what a run of `mix test` has looked at outside of the project.
+    pub(crate) fn outside_reads(&self) -> Vec<OutsideRead> {
+        let lines = self.text("outside_reads").unwrap_or_default();
+
+        // Only a VM that was killed leaves half a line, and such a run does not pass anyway.
+        lines.lines().flat_map(vm_message::decode).collect()
+    }
+
     /// Returns what became of each test file in a run of `mix test`. No file has finished in a run that is not understood.
     pub(crate) fn suite_report(&self) -> SuiteReport {
         self.understood_report().unwrap_or_default()
@@ -144,7 +153,7 @@ impl MixAnswer {
         SuiteRun {
             status,
             timed_out: self.finished.timed_out,
-            suite_failures: suite_failure::with_warnings(report.failures, &output),
+            suite_failures: suite_failure::with_printed_details(report.failures, &output),
             not_understood,
             leaks: report.leaks,
             output,

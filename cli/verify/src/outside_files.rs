@@ -3,7 +3,12 @@
 //! They may be very many, so only those are hashed that a test has read. Each is named by its path from the project's
 //! root, as in `../NOTICE`, so that records stay true in another checkout.
 
-use std::{collections::BTreeSet, path::Path};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
+
+use serde::Deserialize;
 
 use crate::obstacles::Blocked;
 
@@ -31,6 +36,35 @@ pub trait OutsideFiles: std::fmt::Debug {
 
     /// Returns the visible files below a directory.
     fn files_below(&self, name: &str) -> Vec<String>;
+}
+
+/// Something outside of a Mix project that its code has looked at, as `Aiex.OutsideReads` reports it.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum OutsideRead {
+    File(PathBuf),
+    /// The code has listed the entries of this directory.
+    Directory(PathBuf),
+}
+
+/// Returns the names of those reads that the sandbox hides. `root_in_vm` is where the VM sees the workspace.
+pub(crate) fn hidden_among(
+    reads: &[OutsideRead],
+    outside: &dyn OutsideFiles,
+    root_in_vm: &Path,
+) -> BTreeSet<String> {
+    let name_if_hidden = |read: &OutsideRead| {
+        let (OutsideRead::File(path) | OutsideRead::Directory(path)) = read;
+        if path.starts_with(root_in_vm) {
+            return None;
+        }
+
+        let is_listed = matches!(read, OutsideRead::Directory(_));
+        let name = outside.name(path)?;
+        outside.is_hidden(&name, is_listed).then_some(name)
+    };
+
+    reads.iter().filter_map(name_if_hidden).collect()
 }
 
 /// Returns the obstacle for tests that have looked at hidden files, and so may have passed for want of them.

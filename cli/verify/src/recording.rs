@@ -124,25 +124,6 @@ impl<'r> Recording<'r> {
         Some(run)
     }
 
-    /// Returns the names of the files that the run has looked at, and that the sandbox hides.
-    pub(crate) fn hidden_files(&self) -> BTreeSet<String> {
-        let of_files = self.files.values().flat_map(|file| &file.own);
-        let inputs = BTreeSet::from_iter(of_files.chain(&self.common));
-
-        let name_if_hidden = |input: &Input| {
-            let (Input::OutsideFile(name) | Input::OutsideDirectory(name)) = input else {
-                return None;
-            };
-            let is_listed = matches!(input, Input::OutsideDirectory(_));
-            self.now
-                .outside
-                .as_ref()?
-                .is_hidden(name, is_listed)
-                .then(|| name.clone())
-        };
-        inputs.into_iter().filter_map(name_if_hidden).collect()
-    }
-
     /// Has all files depend on those of these data files that only a NIF can have read.
     pub fn add_unread(&mut self, is_data: impl Fn(&str) -> bool, read_before: &BTreeSet<&Input>) {
         if !self.has_native_code {

@@ -19,7 +19,7 @@ use crate::{
     kept_tests::KeptTests,
     layout::{Layout, is_build_file},
     obstacles::Blocked,
-    outside_files::OutsideFiles,
+    outside_files::{OutsideFiles, hidden_among},
     recording::Recording,
     state_files::{file_name, save},
     suite_report::{FileOutcome, SuiteReport},
@@ -42,7 +42,7 @@ pub(crate) struct Suite<'s> {
     pub(crate) map: TestMap,
     /// What the VM has asked of the machine so far.
     pub(crate) needs: String,
-    /// The files that the tests have looked at so far, and that the sandbox hides.
+    /// The files that the project and its tests have looked at so far, and that the sandbox hides.
     pub(crate) hidden_files: BTreeSet<String>,
     /// The test files that are new or edited, by their paths in the workspace.
     pub(crate) edited_tests: BTreeSet<String>,
@@ -83,6 +83,8 @@ impl<'s> Suite<'s> {
         }
 
         let outside = runner.outside_files();
+        let hidden_files = hidden_among(&layout.outside_reads, &*outside, &runner.root_in_vm());
+
         let (mut modules, mut machine, mut map, mut kept) = Default::default();
         if layout.can_record {
             modules = compiled_modules(attempt, project, &layout, &answer)?;
@@ -105,7 +107,7 @@ impl<'s> Suite<'s> {
             now,
             map,
             needs: answer.needs(),
-            hidden_files: BTreeSet::new(),
+            hidden_files,
             edited_tests: BTreeSet::new(),
             withheld: Vec::new(),
             kept,
@@ -172,13 +174,13 @@ impl<'s> Suite<'s> {
         failed
     }
 
-    /// Looks for hidden files in a recorded run that makes no records.
+    /// Notes the hidden files that a run has looked at.
     pub(crate) fn note_hidden_files(&mut self, answer: &MixAnswer) {
-        let root = self.attempt.runner.root_in_vm();
-        let recording = Recording::read(&self.now, &root, |name| answer.text(name));
-
-        self.hidden_files
-            .extend(recording.iter().flat_map(Recording::hidden_files));
+        if let Some(outside) = &self.now.outside {
+            let root = self.attempt.runner.root_in_vm();
+            self.hidden_files
+                .extend(hidden_among(&answer.outside_reads(), &**outside, &root));
+        }
     }
 
     /// Saves the records that were withheld because of a leak.
@@ -246,7 +248,6 @@ impl<'s> Suite<'s> {
         let Some(mut recording) = recording.filter(|_| !answer.finished.broke_rules) else {
             return Default::default();
         };
-        self.hidden_files.extend(recording.hidden_files());
         recording.add_unread(|path| self.layout.is_data(path), &self.map.read_files());
 
         // A file that was saved during the run may have been seen in either version.

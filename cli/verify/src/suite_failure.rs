@@ -78,7 +78,10 @@ pub(crate) fn new_since(failures: &[SuiteFailure], old: &[SuiteFailure]) -> Vec<
 }
 
 /// Completes the failures that the VM has reported with the coverage and the warnings in the run's output.
-pub(crate) fn with_warnings(mut failures: Vec<SuiteFailure>, output: &str) -> Vec<SuiteFailure> {
+pub(crate) fn with_printed_details(
+    mut failures: Vec<SuiteFailure>,
+    output: &str,
+) -> Vec<SuiteFailure> {
     // Mix prints one such line for each application that misses its threshold.
     let mut printed = output
         .lines()
@@ -128,7 +131,8 @@ mod tests {
 
     #[test]
     fn an_old_warning_does_not_explain_a_new_one() {
-        let run = |warnings: &str| with_warnings(Vec::new(), &format!("{warnings}{ABORTED}"));
+        let run =
+            |warnings: &str| with_printed_details(Vec::new(), &format!("{warnings}{ABORTED}"));
         let (one, two) = (run("  warning: a\n"), run("warning: a\nwarning: b\n"));
 
         assert_eq!(new_since(&one, &two), []);
@@ -138,7 +142,7 @@ mod tests {
     #[test]
     fn coverage_that_has_dropped_or_is_not_known_is_a_new_failure() {
         let run = |output: &str| {
-            with_warnings(
+            with_printed_details(
                 vec![SuiteFailure::CoverageThreshold { hundredths: None }],
                 output,
             )

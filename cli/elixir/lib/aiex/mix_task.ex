@@ -90,6 +90,12 @@ defmodule Aiex.MixTask do
       iex> verdict = %{"steps" => [%{"name" => "parse", "status" => "passed"}, %{"name" => "tests", "status" => "skipped"}]}
       iex> Aiex.MixTask.report(%{"changed_files" => ["lib/a.ex"], "verdict" => verdict}, 1234)
       "1 file changed in 1.2 s: lib/a.ex\\nverified: parse passed, tests skipped\\nto undo: mix ai.undo"
+
+  A suite that still has old failures is not called passed:
+
+      iex> step = %{"name" => "tests", "status" => "passed", "tests" => %{"failing_before" => ["test/a_test.exs: test a"]}}
+      iex> Aiex.MixTask.report(%{"changed_files" => ["lib/a.ex"], "verdict" => %{"steps" => [step]}}, 1234)
+      "1 file changed in 1.2 s: lib/a.ex\\nverified: tests have no new failures\\nto undo: mix ai.undo"
   """
   @spec report(JSON.value(), non_neg_integer()) :: String.t() | nil
   def report(%{"changed_files" => [_ | _] = files} = result, elapsed_ms) do
@@ -115,6 +121,11 @@ defmodule Aiex.MixTask do
   def report(_result, _elapsed_ms), do: nil
 
   defp step(%{"name" => name, "obstacle" => %{}}), do: "#{name} not checked"
+
+  # Such a step has not failed the change, but the suite is red.
+  defp step(%{"name" => name, "status" => "passed", "tests" => %{"failing_before" => [_ | _]}}),
+    do: "#{name} have no new failures"
+
   defp step(step), do: "#{step["name"]} #{step["status"]}"
 
   defp color?(json), do: not json and IO.ANSI.enabled?()

@@ -187,6 +187,39 @@ fn a_hidden_file_that_a_test_looks_at_is_named_until_it_is_granted() {
 }
 
 #[test]
+fn a_hidden_file_is_also_named_without_records_and_at_compile_time_on_every_elixir() {
+    let project = with_rates(Project::new());
+    at_top(
+        &project,
+        "echo /rates/local > .gitignore; mkdir rates/local; echo 5 > rates/local/own.txt",
+    );
+    let cause = |verdict: &Verdict| verdict.obstacle().map(|obstacle| obstacle.cause.clone());
+    let expected = Some("the tests read ../rates/local, which the sandbox hides".to_owned());
+
+    // A run of named tests makes no records.
+    let mut request = VerdictRequest::new(VerdictPurpose::Tests, BaseTree::default());
+    request.paths = vec![".".to_owned()];
+    request.tests.paths = vec![(
+        aiex_project::WorkspacePath::root().child("test/rates_test.exs"),
+        String::new(),
+    )];
+    let named = project.executor.verify_changes(&request).unwrap();
+    assert_eq!(cause(&named), expected, "{}", describe(&named));
+
+    put_test(&project, "rates", "assert Rates.local() == []");
+    project.put(
+        "lib/rates.ex",
+        "defmodule Rates do\n  @local Path.wildcard(\"../rates/local/*\")\n  def local, do: @local\nend\n",
+    );
+
+    // The second verdict compiles nothing, and may run nothing.
+    for _ in 0..2 {
+        let verdict = suite(&project, false);
+        assert_eq!(cause(&verdict), expected, "{}", describe(&verdict));
+    }
+}
+
+#[test]
 fn commands_read_the_repository_but_nothing_private_and_write_nothing() {
     let mut policy = Policy::default();
     policy.deny_list.add("Read(*.salary)", "settings", None);

@@ -18,7 +18,7 @@ use crate::{
     builds::{self, Build},
     module_names,
     obstacles::{Blocked, explain, withheld_variables},
-    outside_files::{SURROUNDINGS, unreadable},
+    outside_files::unreadable,
     project_vm::VmStatus,
     selection::{TestSelection, changed_functions},
     step,
@@ -264,10 +264,8 @@ impl TestsStep<'_> {
         request.limit = attempt.tests_limit(self.spent);
         request.shows_progress = echo.is_none();
 
-        // Such a run is still observed if it could meet hidden files in the rest of the repository.
-        let is_observed = !has_named_tests || attempt.files.contains_key(SURROUNDINGS);
-        request.token = (is_observed && suite.layout.can_record).then(unique_name);
         if !has_named_tests {
+            request.token = suite.layout.can_record.then(unique_name);
             request.kept = suite.kept_among(
                 &may_stay_compiled(attempt, &suite.project, files),
                 attempt.is_warm(),
@@ -298,9 +296,7 @@ impl TestsStep<'_> {
             self.summary
                 .note_contradicted(&suite.map.distrust_if_passing(&red, &suite.now));
         }
-        if has_named_tests && request.token.take().is_some() {
-            suite.note_hidden_files(&answer);
-        }
+        suite.note_hidden_files(&answer);
         let failed = suite.record(&answer, &run.tally, &report, request.token.as_deref());
 
         self.leaks.extend_from_slice(&run.leaks);

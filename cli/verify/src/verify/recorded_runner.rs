@@ -83,7 +83,7 @@ impl Exchange {
     pub(super) fn layout(tests: &[&str]) -> Self {
         let answer = json!({
             "can_record": true, "toolchain": "", "settings": "", "applications": [], "edited": [], "compiled": [],
-            "directories": [ROOT_IN_VM],
+            "directories": [ROOT_IN_VM], "outside_reads": [],
             "tests": Vec::from_iter(tests.iter().map(|file| format!("{ROOT_IN_VM}/{file}"))),
         });
         Self::new("mix layout", &answer)

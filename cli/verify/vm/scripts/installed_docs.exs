@@ -110,18 +110,24 @@ defmodule Aiex.InstalledDocs do
     end
   end
 
-  defp clauses(:elixir_erl, module, data, wanted) do
-    with {:ok, %{definitions: all}} <- :elixir_erl.debug_info(:elixir_v1, module, data, []) do
-      for {{name, arity}, kind, _, clauses} <- all,
-          fits?(wanted, name, arity, 0),
-          {_, arguments, guards, body} <- clauses do
-        head = Enum.reduce(guards, {name, [], arguments}, &{:when, [], [&2, &1]})
-        Macro.to_string({kind, [], [head, [do: body]]})
-      end
+  # A module names the backend that can read its debug information. Only Elixir's backend knows `:elixir_v1`.
+  defp clauses(backend, module, data, wanted) do
+    case backend.debug_info(:elixir_v1, module, data, []) do
+      {:ok, %{definitions: all}} -> elixir_clauses(all, wanted)
+      _unknown_format -> erlang_clauses(backend, module, data, wanted)
     end
   end
 
-  defp clauses(backend, module, data, wanted) do
+  defp elixir_clauses(definitions, wanted) do
+    for {{name, arity}, kind, _, clauses} <- definitions,
+        fits?(wanted, name, arity, 0),
+        {_, arguments, guards, body} <- clauses do
+      head = Enum.reduce(guards, {name, [], arguments}, &{:when, [], [&2, &1]})
+      Macro.to_string({kind, [], [head, [do: body]]})
+    end
+  end
+
+  defp erlang_clauses(backend, module, data, wanted) do
     with {:ok, forms} <- backend.debug_info(:erlang_v1, module, data, []) do
       for {:function, _, name, arity, _} = form <- forms,
           fits?(wanted, name, arity, 0),

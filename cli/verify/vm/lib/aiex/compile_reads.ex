@@ -49,6 +49,24 @@ defmodule Aiex.CompileReads do
     end)
   end
 
+  @doc "Returns the files and directories that the project's sources read while they compiled."
+  @spec all() :: [{:file | :directory, Path.t()}]
+  def all do
+    Enum.flat_map(Project.applications(), fn {app, root} ->
+      declared =
+        for source <- Project.sources(app),
+            {path, _digest} <- source.external,
+            do: {:file, Path.expand(path, root)}
+
+      observed =
+        for {_source, entry} <- load(app),
+            {kind, place, _digest} <- entry.reads,
+            do: {kind, locate(place, root)}
+
+      declared ++ observed
+    end)
+  end
+
   defp stale?(source, known, root, may_read) do
     case known[source.path] do
       nil -> Enum.any?(source.references, may_read)

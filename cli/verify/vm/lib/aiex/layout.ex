@@ -17,6 +17,7 @@ defmodule Aiex.Layout do
       applications: Keyword.keys(applications),
       directories: [File.cwd!() | Keyword.values(applications)],
       compiled: Enum.flat_map(applications, &compiled_files/1),
+      outside_reads: Aiex.OutsideReads.before_tests(),
       edited: Aiex.EditedFiles.modules(),
       tests:
         for({root, config} <- Project.members(), file <- Project.tests(root, config), do: file)

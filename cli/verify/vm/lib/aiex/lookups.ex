@@ -28,6 +28,10 @@ defmodule Aiex.Lookups do
   @spec traced() :: [{module(), atom(), arity() | :_}]
   def traced, do: Keyword.values(@traced) ++ Aiex.PrivateApi.typespec_readers()
 
+  @doc "Returns those of the traced functions that look at a file or a directory."
+  @spec file_reads() :: [{module(), atom(), arity() | :_}]
+  def file_reads, do: for({kind, function} <- @traced, kind in [:file, :directory], do: function)
+
   @doc "Reduces a traced call to the part that is worth keeping."
   @spec event({module(), atom(), list()}) :: {atom(), term()}
   def event({module, name, arguments}) do

@@ -51,6 +51,7 @@ defmodule Aiex.PlainRun do
     variables = [
       {"AIEX_PROJECT", request.root},
       {"AIEX_RESULTS", Path.join(request.results, "tests")},
+      {"AIEX_OUTSIDE_READS", Path.join(request.results, "outside_reads")},
       {"MIX_TEST_PARTITION", request.partition || System.get_env("MIX_TEST_PARTITION")}
     ]
 

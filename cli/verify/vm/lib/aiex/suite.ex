@@ -6,7 +6,15 @@ defmodule Aiex.Suite do
   `suite_request.rs` describes the request, and `suite_report.rs` describes the answer.
   """
 
-  alias Aiex.{EnvironmentLeaks, KeptTests, PrivateApi, Recorder, SuiteFiles, TestRun}
+  alias Aiex.{
+    EnvironmentLeaks,
+    KeptTests,
+    OutsideReads,
+    PrivateApi,
+    Recorder,
+    SuiteFiles,
+    TestRun
+  }
 
   @doc "Runs the tests, and returns the status of the request."
   @spec run(map(), Path.t()) :: :ok | :tests_failed | :failed
@@ -38,6 +46,8 @@ defmodule Aiex.Suite do
     SuiteFiles.new(request)
     EnvironmentLeaks.new()
     if request.token, do: Recorder.start(request)
+    OutsideReads.watch(Path.join(request.results, "outside_reads"))
+
     # A run that is killed at its time limit keeps the files that have finished by then.
     {:ok, timer} = :timer.apply_after(request.report_after_ms, __MODULE__, :report, [:late])
     earlier_hooks = PrivateApi.swap_exit_hooks([])
@@ -45,6 +55,7 @@ defmodule Aiex.Suite do
     PrivateApi.swap_exit_hooks(earlier_hooks)
     :timer.cancel(timer)
 
+    OutsideReads.stop()
     report(status)
     Recorder.stop()
     SuiteFiles.delete()

@@ -6,8 +6,6 @@ defmodule Aiex.CompileReads.Tracer do
   that a macro has started, counts for all sources that are being compiled at that time.
   """
 
-  @traced [read_file: :_, open: 2, read_file_info: :_, copy: :_, list_dir: 1]
-
   @type read :: {:file | :directory, Path.t(), term()}
 
   @doc "Runs `compile`. Returns its result, and the reads of each source that it compiled below these directories."
@@ -29,16 +27,13 @@ defmodule Aiex.CompileReads.Tracer do
     tracers = Code.get_compiler_option(:tracers)
     Code.put_compiler_option(:tracers, [__MODULE__ | tracers])
 
-    for {name, arity} <- @traced,
-        do: :erlang.trace_pattern({:file, name, arity}, true, meta: tracer)
+    Enum.each(Aiex.Lookups.file_reads(), &:erlang.trace_pattern(&1, true, meta: tracer))
 
     try do
       result = compile.()
       {result, take(tracer)}
     after
-      for {name, arity} <- @traced,
-          do: :erlang.trace_pattern({:file, name, arity}, false, [:meta])
-
+      Enum.each(Aiex.Lookups.file_reads(), &:erlang.trace_pattern(&1, false, [:meta]))
       Code.put_compiler_option(:tracers, tracers)
       if Process.whereis(__MODULE__), do: Process.unregister(__MODULE__)
       Process.exit(tracer, :kill)
