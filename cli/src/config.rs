@@ -163,7 +163,7 @@ impl Settings {
             move |flaw| {
                 Error::usage(
                     format!("{key} in config.toml: {flaw}"),
-                    "see docs/verification.md",
+                    "see docs/test-environment.md",
                 )
             }
         };

@@ -107,7 +107,7 @@ impl Blocked {
         let told = telling_line(output).unwrap_or_else(|| "no output".to_owned());
         let mut blocked = Self::new(
             format!("{what} in the sandbox, even without the change: {told}"),
-            "run `mix test` yourself; if that works, `aiex doctor` and docs/verification.md show what the sandbox lacks",
+            "run `mix test` yourself; if that works, `aiex doctor` and docs/test-environment.md show what the sandbox lacks",
         );
         if let Some(likely) = likely {
             let Obstacle { cause, remedy } = likely.obstacle;

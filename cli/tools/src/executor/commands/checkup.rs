@@ -208,7 +208,7 @@ impl Executor {
         Err(known.unwrap_or_else(|| {
             Blocked::new(
                 format!("the project does not load in the sandbox: {told}"),
-                "run `MIX_ENV=test mix deps` yourself; if that works, see docs/verification.md",
+                "run `MIX_ENV=test mix deps` yourself; if that works, see docs/test-environment.md",
             )
         }))
     }
