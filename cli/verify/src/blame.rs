@@ -200,8 +200,13 @@ impl Inquiry<'_> {
         };
         blame.tests.failing_before = labels(open.iter().filter(|test| !new.contains(test)));
         if !blame.counts && !new.is_empty() {
-            blame.remark = self.excuse(&new, done)?;
-            blame.counts = blame.remark.is_none() || self.has_added(&new, done);
+            let excuse = self.excuse(&new, done)?;
+            blame.remark = excuse.map(|excuse| excuse.remark(&new));
+            blame.counts = excuse.is_none() || self.has_added(&new, done);
+
+            if !blame.counts && excuse == Some(chance::Excuse::OldOrder) {
+                blame.tests.failing_before.extend(labels(&new));
+            }
         }
         if !blame.counts {
             return obstacle.map_or(Ok(blame), |obstacle| {

@@ -75,6 +75,11 @@ impl Layout {
         }
     }
 
+    /// Returns the sources that Mix has compiled, and their external resources.
+    pub(crate) fn compiled(&self) -> impl Iterator<Item = &String> {
+        self.compiled.iter()
+    }
+
     pub(crate) fn is_code(&self, path: &str) -> bool {
         self.compiled.contains(path) || self.tests.contains(path)
     }

@@ -136,6 +136,9 @@ pub fn why_all<'p>(
             format!("the set-up has changed, for example {path}")
         }
         Some(Input::SetUp(part)) => format!("the test map was recorded with {}", part.other()),
+        Some(input) if outdated.values().any(|why| why.changed.contains(&input)) => format!(
+            "{input} has changed, and the tests that ran beside or after its reader may have used its content"
+        ),
         Some(input) => format!("{input} has changed, and all tests depend on it"),
         None if outdated.values().all(|why| why.duration_ms.is_none()) => {
             "none has a record in the test map yet".to_owned()

@@ -9,6 +9,7 @@ use std::{
     sync::Arc,
 };
 
+use aiex_contract::TestStandings;
 use aiex_project::{WorkspacePath, clock::unique_name};
 
 use crate::{
@@ -46,6 +47,8 @@ pub(crate) struct Suite<'s> {
     pub(crate) hidden_files: BTreeSet<String>,
     /// The test files that are new or edited, by their paths in the workspace.
     pub(crate) edited_tests: BTreeSet<String>,
+    /// The files that have to run together, because one of them has failed among them and has passed without them.
+    pub(crate) to_run_together: BTreeSet<String>,
     /// The records of edited files that leak a setting. They are saved only when the leak is known to break no test.
     withheld: Vec<PassedFile>,
     kept: KeptTests,
@@ -109,6 +112,7 @@ impl<'s> Suite<'s> {
             needs: answer.needs(),
             hidden_files,
             edited_tests: BTreeSet::new(),
+            to_run_together: BTreeSet::new(),
             withheld: Vec::new(),
             kept,
             modules,
@@ -152,12 +156,20 @@ impl<'s> Suite<'s> {
         if let Some(token) = token {
             (passed, failed) = self.read_records(answer, tally, report, token);
 
-            let ran = report
-                .files
-                .iter()
-                .filter(|(_, outcome)| **outcome != FileOutcome::LeftOut);
-            replaced.extend(ran.map(|(file, _)| file.clone()));
+            replaced.extend(report.ran().cloned());
         }
+
+        let ran = self.paths_that_ran(report);
+        passed.retain(|record| {
+            let earlier = self.map.failed_among(&record.path, &self.now);
+            let earlier = earlier.map_or_else(BTreeSet::new, |files| files & &self.layout.tests);
+
+            let is_proven = earlier.is_subset(&ran);
+            if !is_proven {
+                self.to_run_together.extend(earlier);
+            }
+            is_proven
+        });
 
         let is_leaking = |record: &mut PassedFile| {
             let mut leaks = report.leaks.iter();
@@ -172,6 +184,34 @@ impl<'s> Suite<'s> {
             .update(&replaced, passed, &self.now, self.attempt.is_warm());
         self.save_map();
         failed
+    }
+
+    /// Remembers the `failed` files of a run that have one of these failures, together with the files that ran beside them.
+    pub(crate) fn note_failures(
+        &mut self,
+        failed: &FailedFiles,
+        report: &SuiteReport,
+        tests: &TestStandings,
+    ) {
+        // A failure that did not come again in the same order is in none of these lists.
+        let labels = Vec::from_iter(tests.counted().chain(&tests.failing_before));
+        let is_red = |file: &str| {
+            let start = format!("{file}: ");
+            labels.iter().any(|label| label.starts_with(&start))
+        };
+
+        let red = failed.iter().filter(|(file, _record)| is_red(file));
+        let red = Vec::from_iter(red.map(|(_file, record)| record));
+
+        if !red.is_empty() {
+            let ran = self.paths_that_ran(report);
+            self.map.note_failures(&red, &ran, &self.now);
+            self.save_map();
+        }
+    }
+
+    fn paths_that_ran(&self, report: &SuiteReport) -> BTreeSet<String> {
+        report.ran().map(|file| self.path_of(file)).collect()
     }
 
     /// Notes the hidden files that a run has looked at.

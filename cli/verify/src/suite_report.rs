@@ -35,6 +35,12 @@ pub struct SuiteReport {
 }
 
 impl SuiteReport {
+    /// Returns the files that Mix has run.
+    pub(crate) fn ran(&self) -> impl Iterator<Item = &String> {
+        let files = self.files.iter();
+        files.filter_map(|(file, outcome)| (*outcome != FileOutcome::LeftOut).then_some(file))
+    }
+
     pub fn left_out(&self) -> usize {
         self.files
             .values()

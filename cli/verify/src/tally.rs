@@ -287,6 +287,25 @@ impl TalliedTest {
     pub(crate) fn has_same_cause(&self, other: &Self) -> bool {
         self.message.as_deref().map(cause) == other.message.as_deref().map(cause)
             && self.has_same_module_failure(other)
+            && !self.compares_other_values(other)
+    }
+
+    /// Returns true if both sides of the assertion differ, as when a loop fails at another of its cases.
+    ///
+    /// One side alone differs whenever a change gives a test that was red before another wrong value.
+    fn compares_other_values(&self, other: &Self) -> bool {
+        let side = |test: &Self, name: &str| {
+            let line = test.values().find(|line| line.starts_with(name))?;
+
+            // Ids, times and process numbers differ between any two runs.
+            let words = line.split(|letter: char| !letter.is_alphanumeric());
+            let words = words.filter(|word| !word.contains(|letter: char| letter.is_ascii_digit()));
+            Some(String::from_iter(words))
+        };
+
+        ["left:", "right:"]
+            .iter()
+            .all(|name| side(self, name) != side(other, name))
     }
 
     /// Returns true if both fail at an assertion with the same values, however the assertion is written.
@@ -386,6 +405,20 @@ mod tests {
             "1 doctest, 2 tests, 1 failure, 1 skipped or excluded"
         );
         assert_eq!(tally(&[]).summary(), "0 tests, 0 failures");
+    }
+
+    #[test]
+    fn a_failure_at_another_case_of_a_loop_is_another_failure() {
+        let failure = |left: &str, right: &str| {
+            let message = format!("code:  assert f(x) == y\nleft:  {left}\nright: {right}");
+            let line = serde_json::json!({"event": "test", "name": "test a", "state": "failed", "message": message});
+            Tally::read(&format!("{line}\n")).0.remove(0)
+        };
+        let old = failure("%{id: 12, name: :b}", "%{id: 13, name: :c}");
+
+        assert!(old.fails_like(&failure("%{id: 74, name: :b}", "%{id: 75, name: :c}")));
+        assert!(old.fails_like(&failure("nil", "%{id: 13, name: :c}")));
+        assert!(!old.fails_like(&failure("nil", "%{id: 13, name: :a}")));
     }
 
     #[test]

@@ -43,6 +43,8 @@ pub struct TestChanges {
     /// New tests, each with a seed with which it failed.
     pub flaky: Vec<(String, i64)>,
     pub broken: Vec<BrokenTest>,
+    /// These would still pass, but they are gone, and fewer tests have been added.
+    pub removed: Vec<String>,
     pub not_compared: Vec<String>,
     pub notes: Vec<String>,
 }
@@ -193,6 +195,7 @@ impl TestRuns {
         TestChanges {
             silenced: silenced_labels,
             broken: failures.iter().map(|test| self.broken(test)).collect(),
+            removed: self.removed(),
             not_compared: passed
                 .into_iter()
                 .filter(is_unjudged)
@@ -200,6 +203,24 @@ impl TestRuns {
                 .collect(),
             ..TestChanges::default()
         }
+    }
+
+    /// Returns the passing tests that are gone. If as many tests were added, they are taken to have been renamed.
+    fn removed(&self) -> Vec<String> {
+        let mut gone = unmatched(&self.now.0, &self.old_tests.0, |one, other| {
+            self.is_same(one, other) || self.is_same(other, one)
+        });
+        gone.retain(|test| {
+            test.has_passed() && test.is_in(&self.edited) && !test.is_in(&self.unloaded)
+        });
+
+        if gone.len() <= self.added().len() {
+            return Vec::new();
+        }
+
+        let mut names = crate::tally::labels(&gone);
+        names.sort();
+        names
     }
 
     fn broken(&self, test: &TalliedTest) -> BrokenTest {
@@ -277,6 +298,7 @@ impl TestChanges {
         self.silenced.extend(other.silenced);
         self.flaky.extend(other.flaky);
         self.broken.extend(other.broken);
+        self.removed.extend(other.removed);
         self.not_compared.extend(other.not_compared);
         self.notes.extend(other.notes);
     }
@@ -287,6 +309,7 @@ impl TestChanges {
             (self.silenced.len(), "test", " no longer run"),
             (self.flaky.len(), "new test", " flaky"),
             (self.broken.len(), "old test", " would fail"),
+            (self.removed.len(), "test", " removed"),
             (self.not_compared.len(), "change", " not compared"),
             (self.notes.len(), "note", ""),
         ];
@@ -315,6 +338,9 @@ impl TestChanges {
                 .enumerate()
                 .map(|(at, test)| test.text(at < EXPLAINED_MAX)),
         ));
+        lines.extend(limited(self.removed.iter().map(|label| {
+            format!("removed or renamed, and would still pass: {label}")
+        })));
         lines.extend(limited(
             self.not_compared
                 .iter()

@@ -2,6 +2,7 @@
 //!
 //! Records hold hashes of content, so they stay true on other branches and in other checkouts.
 
+mod failures;
 mod format_1;
 #[cfg(test)]
 mod tests;
@@ -32,6 +33,8 @@ pub struct TestMap {
     records: BTreeMap<String, Vec<TestRecord>>,
     /// The files that have failed although they had a valid record. They depend on something that is not recorded.
     distrusted: BTreeSet<String>,
+    /// The newest first.
+    failed_runs: Vec<failures::FailedRun>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -90,6 +93,14 @@ impl PassedFile {
         })
     }
 
+    /// Returns the paths that Git ignores, and that the file's own tests have looked at.
+    pub(crate) fn ignored_files(&self) -> impl Iterator<Item = &String> {
+        self.own.iter().filter_map(|input| match input {
+            Input::IgnoredFile(path) => Some(path),
+            _ => None,
+        })
+    }
+
     #[must_use]
     pub fn with_skipped(mut self, names: impl Iterator<Item = String>) -> Self {
         self.shared.extend(names.map(Input::SkippedTest));
@@ -134,8 +145,13 @@ impl TestMap {
     /// Reads a stored map. Damaged bytes give an empty map.
     pub fn from_bytes(bytes: &[u8]) -> Self {
         let is_whole = |map: &Self| {
-            let mut positions = map.records.values().flatten().flat_map(TestRecord::inputs);
-            positions.all(|position| position < map.inputs.len())
+            let of_records = map.records.values().flatten().flat_map(TestRecord::inputs);
+            let failed = map.failed_runs.iter().flat_map(|run| &run.failed);
+            let of_failures = failed.flat_map(|(_path, inputs)| inputs);
+
+            of_records
+                .chain(of_failures.map(|position| *position as usize))
+                .all(|position| position < map.inputs.len())
         };
 
         let map = decode(bytes, FORMAT).or_else(|| format_1::read(bytes));
@@ -205,25 +221,19 @@ impl TestMap {
                 .or_default()
                 .retain(|record| !record.has_same_inputs(&is_same));
         }
-        let current = self
-            .inputs
-            .iter()
-            .zip(0..)
-            .filter(|it| is_same[it.1 as usize]);
-        let mut positions: HashMap<Input, u32> =
-            current.map(|(it, at)| (it.0.clone(), at)).collect();
+
+        // The record of an old failure does not say that the file passes.
+        let is_green = |file: &&PassedFile| {
+            let mut inputs = file.own.iter();
+            !inputs.any(|input| matches!(input, Input::OldFailure(_)))
+        };
+        let green = BTreeSet::from_iter(passed.iter().filter(is_green).map(|file| &*file.path));
+        self.forget_failures(|path| green.contains(path) || !now.files.contains_key(path));
+
+        let mut positions = self.present_positions(&is_same);
         for file in passed {
-            let [own, shared] = [file.own, file.shared].map(|inputs| {
-                inputs
-                    .into_iter()
-                    .map(|input| {
-                        *positions.entry(input).or_insert_with_key(|input| {
-                            self.inputs.push((input.clone(), now.hash(input)));
-                            self.inputs.len() as u32 - 1
-                        })
-                    })
-                    .collect()
-            });
+            let [own, shared] =
+                [file.own, file.shared].map(|inputs| self.store(inputs, &mut positions, now));
             let records = self.records.entry(file.path).or_default();
             records.retain(|it| !it.is_warm);
             records.insert(
@@ -426,14 +436,44 @@ impl TestMap {
             .collect()
     }
 
+    /// Returns the positions of the stored inputs that are the same now.
+    fn present_positions(&self, is_same: &[bool]) -> HashMap<Input, u32> {
+        let numbered = self.inputs.iter().zip(0..);
+
+        numbered
+            .filter(|(_entry, position)| is_same[*position as usize])
+            .map(|((input, _hash), position)| (input.clone(), position))
+            .collect()
+    }
+
+    /// Returns the positions of these inputs. Those that are not in `positions` yet are stored with their present hashes.
+    fn store(
+        &mut self,
+        inputs: impl IntoIterator<Item = Input>,
+        positions: &mut HashMap<Input, u32>,
+        now: &Inputs,
+    ) -> Vec<u32> {
+        let position_of = |input| {
+            *positions.entry(input).or_insert_with_key(|input| {
+                self.inputs.push((input.clone(), now.hash(input)));
+                self.inputs.len() as u32 - 1
+            })
+        };
+
+        inputs.into_iter().map(position_of).collect()
+    }
+
     fn drop_unused(&mut self) {
         let old = std::mem::take(&mut self.inputs);
         let mut moved = vec![None; old.len()];
+        let failed = self.failed_runs.iter_mut().flat_map(|run| &mut run.failed);
+
         for at in self
             .records
             .values_mut()
             .flatten()
             .flat_map(|it| it.own.iter_mut().chain(&mut it.shared))
+            .chain(failed.flat_map(|(_path, inputs)| inputs))
         {
             *at = *moved[*at as usize].get_or_insert_with(|| {
                 self.inputs.push(old[*at as usize].clone());

@@ -11,7 +11,19 @@ pub(super) fn test_options(
     cwd: &Path,
     root: &Path,
 ) -> Result<TestOptions, Error> {
-    let paths = args.paths.iter().map(|given| test_path(given, cwd, root));
+    // Aiex takes the word after an option that it does not know for a path.
+    let hint = match args.arguments.iter().rfind(|word| word.starts_with('-')) {
+        Some(option) => format!(
+            "if this is the value of an option such as {option}, check that option's spelling; `mix help test` lists them"
+        ),
+        None => "name tests as for mix test; after `aiex verify changes`, its options go behind --"
+            .to_owned(),
+    };
+
+    let paths = args
+        .paths
+        .iter()
+        .map(|given| test_path(given, cwd, root, &hint));
     let mut paths = paths.collect::<Result<Vec<_>, _>>()?;
 
     // Like `mix test`, `aiex test` is only about the Mix project that it runs in.
@@ -58,11 +70,16 @@ fn project_around(cwd: &Path, root: &Path) -> Result<WorkspacePath, Error> {
         ));
     };
 
-    let (project, _lines) = test_path(".", directory, root)?;
+    let (project, _lines) = test_path(".", directory, root, "change to a Mix project")?;
     Ok(project)
 }
 
-fn test_path(given: &str, cwd: &Path, root: &Path) -> Result<(WorkspacePath, String), Error> {
+fn test_path(
+    given: &str,
+    cwd: &Path,
+    root: &Path,
+    hint: &str,
+) -> Result<(WorkspacePath, String), Error> {
     let mut file = given;
     while let Some((rest, line)) = file.rsplit_once(':')
         && line.parse::<u32>().is_ok()
@@ -75,10 +92,7 @@ fn test_path(given: &str, cwd: &Path, root: &Path) -> Result<(WorkspacePath, Str
         WorkspacePath::parse(Path::new(".").join(inner).to_str()?).ok()
     };
     let path = inside().ok_or_else(|| {
-        Error::usage(
-            format!("the project has no file or directory {file}"),
-            "name tests as for mix test; after `aiex verify changes`, its options go behind --",
-        )
+        Error::usage(format!("the project has no file or directory {file}"), hint)
     })?;
     Ok((path, given[file.len()..].to_owned()))
 }

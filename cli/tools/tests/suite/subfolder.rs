@@ -220,6 +220,30 @@ fn a_hidden_file_is_also_named_without_records_and_at_compile_time_on_every_elix
 }
 
 #[test]
+fn a_failure_through_an_ignored_generated_source_is_not_called_old() {
+    let project = Project::new();
+    let generate = |rate: u8| {
+        project.put("rate.txt", &rate.to_string());
+        project.put(
+            "lib/generated.ex",
+            &format!("defmodule Generated do\n  def rate, do: {rate}\nend\n"),
+        );
+    };
+    generate(7);
+    put_test(&project, "rate", "assert Generated.rate() == 7");
+    at_top(
+        &project,
+        "git init -qb main; echo generated.ex > .gitignore; ci",
+    );
+
+    generate(8);
+    let verdict = change(&project, project.executor.git().base_since("HEAD").unwrap());
+
+    check_fails(&verdict);
+    assert!(describe(&verdict).contains("Git ignores lib/generated.ex"));
+}
+
+#[test]
 fn commands_read_the_repository_but_nothing_private_and_write_nothing() {
     let mut policy = Policy::default();
     policy.deny_list.add("Read(*.salary)", "settings", None);

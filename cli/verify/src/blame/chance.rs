@@ -8,9 +8,33 @@ use crate::tally::{TalliedTest, counted, files_of};
 /// So few red files take less time than the start of another VM.
 const RERUN_TOGETHER_MAX: usize = 2;
 
+/// Why failures do not count, although the base passes when their files run alone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Excuse {
+    /// The tests have passed in another run with the same order.
+    Chance,
+    /// The tests fail after other files, and do so in the base, too. The suite is red, but not because of the change.
+    OldOrder,
+}
+
+impl Excuse {
+    /// Returns the remark about these failures, of which there is at least one.
+    pub(super) fn remark(self, failures: &[TalliedTest]) -> String {
+        let how = match self {
+            Self::Chance => "failed once and passed when run again",
+            Self::OldOrder => {
+                "passed alone and failed after other test files, also without the change"
+            }
+        };
+
+        let count = counted(failures.len(), "test");
+        format!("{count} {how} ({})", failures[0].unique_name())
+    }
+}
+
 impl Inquiry<'_> {
-    /// Why new failures do not count: chance, or the order of the files.
-    pub(super) fn excuse(&self, new: &[TalliedTest], done: &Reruns) -> Decided<Option<String>> {
+    /// Returns the reason why these new failures do not count, if there is one.
+    pub(super) fn excuse(&self, new: &[TalliedTest], done: &Reruns) -> Decided<Option<Excuse>> {
         let order = self.leading_to(new);
         let has_failed_twice = order.len() <= 1
             && new
@@ -23,18 +47,13 @@ impl Inquiry<'_> {
         {
             return Ok(None);
         }
-        let how = if order.len() <= 1 || self.pass_again(new, order.clone(), true, done)? {
-            "failed once and passed when run again"
-        } else if self.not_in_base(new, &order, true, done)?.is_empty() {
-            "passed alone and failed after other test files, also without the change"
-        } else {
-            return Ok(None);
-        };
-        Ok(Some(format!(
-            "{} {how} ({})",
-            counted(new.len(), "test"),
-            new[0].unique_name()
-        )))
+
+        if order.len() <= 1 || self.pass_again(new, order.clone(), true, done)? {
+            return Ok(Some(Excuse::Chance));
+        }
+
+        let is_old = self.not_in_base(new, &order, true, done)?.is_empty();
+        Ok(is_old.then_some(Excuse::OldOrder))
     }
 
     /// One failure that comes again is enough, so of many red files the quickest is tried first.

@@ -143,7 +143,7 @@ fn chance_order_and_the_machine_are_not_the_change() {
         (
             "",
             "b:ok a:red, 0=a:ok, now=a:ok, now=b:ok a:red, 0=b:ok a:red",
-            "holds",
+            "holds old",
         ),
         (
             "",

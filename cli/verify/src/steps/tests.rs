@@ -1,6 +1,7 @@
 //! The tests step: runs every test file that has no passing record for the present inputs.
 
 mod choice;
+mod ignored_inputs;
 mod leaks;
 mod namesakes;
 mod reruns;
@@ -148,6 +149,9 @@ impl TestsStep<'_> {
         if let Some(failed) = self.run_files(&mut suite, &selection.files)? {
             return Ok(Some(failed));
         }
+        if let Some(failed) = self.run_together(&mut suite, &selection)? {
+            return Ok(Some(failed));
+        }
         if let Some(failed) = self.weigh_crashes(&mut suite, &selection)? {
             return Ok(Some(failed));
         }
@@ -169,6 +173,27 @@ impl TestsStep<'_> {
             }),
         );
         Ok(None)
+    }
+
+    /// A file that has failed among other files, and has now passed without them, runs among them again.
+    fn run_together(
+        &mut self,
+        suite: &mut Suite<'_>,
+        selection: &TestSelection,
+    ) -> Result<Option<VerdictStep>, Blocked> {
+        let attempt = self.attempt;
+        let files = std::mem::take(&mut suite.to_run_together);
+
+        // The file has got no record, so a later verdict does this if the present one is not about the whole suite.
+        let is_partial =
+            attempt.is_warm() || selection.deferred > 0 || attempt.request.tests.is_narrowed();
+        if files.is_empty() || is_partial {
+            return Ok(None);
+        }
+
+        self.use_fresh_vm();
+        self.summary.run_again(&within(&suite.project, &files));
+        self.run_files(suite, &Vec::from_iter(files))
     }
 
     /// A suite in which most tests crash proves nothing. If the files that were left out could change that, they run.
@@ -205,9 +230,17 @@ impl TestsStep<'_> {
             let round = self.run_round(suite, &left)?;
             let tally = &round.run.tally;
 
-            let blame =
-                reruns::blame(attempt, &project, &left, &round.run, round.obstacle.clone())?;
+            let ignored = ignored_inputs::of_failures(attempt, suite, &round.run, &round.failed);
+            let has_no_base = |file: &String| ignored.contains_key(file);
+            let obstacle = round.obstacle.clone();
+            let blame = reruns::blame(attempt, &project, &left, &round.run, obstacle, has_no_base)?;
+
+            self.summary
+                .add_remarks(ignored_inputs::remark(&ignored).into_iter());
             self.summary.add_blame(&blame, tally);
+            if !attempt.is_warm() && round.obstacle.is_none() {
+                suite.note_failures(&round.failed, &round.report, &blame.tests);
+            }
             if !self.summary.has_obstacle() {
                 suite.record_old_failures(round.failed, tally, &blame.tests.failing_before);
             }

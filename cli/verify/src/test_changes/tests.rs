@@ -58,7 +58,6 @@ fn only_a_test_that_passed_at_the_base_is_named() {
         ("a:x:failed", "a:x:failed", "a:x:passed", ""),
         ("", "a:x:skipped", "a:x:skipped a:y:skipped", ""),
         ("", "a:x:passed", "a:x:passed b:x:skipped", ""),
-        ("", "a:x:passed", "", ""),
         ("", "a:x:skipped:A", "a:x:skipped:B", ""),
         (
             "",
@@ -83,6 +82,24 @@ fn only_a_test_that_passed_at_the_base_is_named() {
             said,
             "{runs:?}"
         );
+    }
+}
+
+#[test]
+fn a_passing_test_that_is_gone_is_named_unless_another_has_come() {
+    for (now, removed) in [
+        ("", &["a: x"][..]),
+        ("a:y:passed", &[]),
+        ("b:x:passed", &[]),
+    ] {
+        let runs = TestRuns {
+            edited: vec!["a".into(), "b".into()],
+            old_tests: tally("a:x:passed"),
+            now: tally(now),
+            ..TestRuns::default()
+        };
+
+        assert_eq!(runs.compared().removed, removed, "{now}");
     }
 }
 

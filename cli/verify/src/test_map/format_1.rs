@@ -3,7 +3,7 @@
 //! Their records have no date, and were made when fewer kinds of input were recorded. So they still say which tests use
 //! a function, but each file runs once more before it is left out.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
@@ -43,6 +43,6 @@ pub(super) fn read(bytes: &[u8]) -> Option<TestMap> {
     Some(TestMap {
         inputs: stored.inputs,
         records: records.collect(),
-        distrusted: BTreeSet::new(),
+        ..TestMap::default()
     })
 }

@@ -131,6 +131,40 @@ fn a_failure_in_spite_of_a_record_is_reported_and_ends_the_trust_in_that_file() 
 }
 
 #[test]
+fn a_file_that_failed_among_others_does_not_turn_the_suite_green_by_passing_alone() {
+    const OTHER: &str = "test/other_test.exs";
+    let runner = RecordedRunner::with_files(&["mix.exs", OTHER, TEST, RATES, "README.md"]);
+    let both = |passes| Exchange::suite(&[(OTHER, OTHER, true), (TEST, RATES, passes)]);
+
+    let ask = |runs: &[Exchange]| {
+        let mut request = VerdictRequest::new(VerdictPurpose::Tests, BaseTree::default());
+        request.paths = vec![".".to_owned()];
+
+        let start = [Exchange::compile(&[]), Exchange::layout(&[OTHER, TEST])];
+        runner.replay(&[&start, runs].concat(), |runner| {
+            verify(&request, runner).verdict
+        })
+    };
+    check(&ask(&[both(false)]), "failed", TEST);
+
+    runner.write("README.md", "No test reads this.");
+    check(&ask(&[run(true), both(false)]), "failed", "together again");
+    check(
+        &ask(&[run(true), both(true)]),
+        "passed",
+        "2 tests, 0 failures in 2 of 2 files",
+    );
+    check(&ask(&[]), "passed", "2 passed earlier");
+
+    // After a repair, the file's own run is enough.
+    runner.write(OTHER, "edited");
+    runner.write(TEST, "broken");
+    check(&ask(&[both(false)]), "failed", TEST);
+    runner.write(TEST, "repaired");
+    check(&ask(&[run(true)]), "passed", "1 of 2 files");
+}
+
+#[test]
 fn a_failure_is_old_only_if_a_complete_base_has_it() {
     let first_run = [
         Exchange::compile(&[]),

@@ -29,6 +29,14 @@ defmodule Aiex.NativeBuildTest do
     end
   end
 
+  test "a source that comes back with an older time is built again", %{root: root, build: build} do
+    write(root, "c_src/nif.c", "second")
+    File.touch!(Path.join(root, "c_src/nif.c"), 1_000)
+    Aiex.NativeBuild.remove_if_outdated(root, build)
+
+    refute File.exists?(Path.join(build, "obj/nif.o"))
+  end
+
   test "the project's own priv directory is left alone", %{root: root, build: build} do
     write(root, "priv/data", "kept")
     File.ln_s!(Path.join(root, "priv"), Path.join(build, "priv"))

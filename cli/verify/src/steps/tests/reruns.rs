@@ -14,12 +14,15 @@ use crate::{
 };
 
 /// Decides whether the change is to blame for what went wrong in a run of these files.
+///
+/// Every failure counts in a file for which `has_no_base` is true.
 pub(super) fn blame(
     attempt: &Attempt<'_>,
     project: &WorkspacePath,
     files: &[String],
     run: &SuiteRun,
     obstacle: Option<Blocked>,
+    has_no_base: impl Fn(&String) -> bool,
 ) -> Result<Blame, Blocked> {
     let request = attempt.request;
     if request.is_watched()
@@ -30,7 +33,7 @@ pub(super) fn blame(
 
     let required = files
         .iter()
-        .filter(|file| attempt.must_pass(&project.child(file)));
+        .filter(|file| has_no_base(file) || attempt.must_pass(&project.child(file)));
     let inquiry = Inquiry {
         purpose: request.purpose,
         run,

@@ -46,6 +46,8 @@ struct ProjectTests {
     prefix: String,
     files: TestFiles,
     ran: Tally,
+    /// The files that have run so far, relative to the project.
+    ran_files: BTreeSet<String>,
     /// The paths and options that the person gave to `mix test`.
     words: Vec<String>,
     /// The number of files that Mix did not run.
@@ -96,6 +98,7 @@ impl TestsSummary {
                 unaffected: total - selection.files.len() - selection.deferred,
             },
             ran: Tally::default(),
+            ran_files: BTreeSet::new(),
             words,
             left_out: 0,
             why_all: selection.why_all.clone(),
@@ -120,7 +123,7 @@ impl TestsSummary {
         self.obstacle = obstacle.cloned().or(self.obstacle.take());
         if let Some(option) = &report.unrecorded_by {
             self.remarks.push(format!(
-                "a run with {option} is not recorded, so no file is left out next time"
+                "a run with {option} is not recorded, so it saves no time later"
             ));
         }
 
@@ -128,6 +131,7 @@ impl TestsSummary {
             return;
         };
         project.ran.0.extend_from_slice(&ran.0);
+        project.ran_files.extend(report.ran().cloned());
         project.left_out += report.left_out();
         project.files.ran += report.files.len() - report.left_out();
 
@@ -217,6 +221,32 @@ impl TestsSummary {
             project.files.unaffected = 0;
             project.old_failures.clear();
         }
+    }
+
+    /// Notes that these files of the project are going to run together, and forgets what is known about them so far.
+    pub(super) fn run_again(&mut self, files: &BTreeSet<String>) {
+        let Some(project) = self.projects.last_mut() else {
+            return;
+        };
+
+        let is_elsewhere = |label: &String| {
+            let file = label.split(": ").next();
+            file.is_none_or(|file| !files.contains(file))
+        };
+        self.standings.failing_before.retain(is_elsewhere);
+        project.old_failures.retain(is_elsewhere);
+        project.ran.0.retain(|test| is_elsewhere(&test.label()));
+
+        let repeated = files.intersection(&project.ran_files).count();
+        let counts = &mut project.files;
+        counts.ran -= repeated;
+        counts.unaffected = counts.unaffected.saturating_sub(files.len() - repeated);
+
+        self.remarks.push(format!(
+            "{}a test that had failed passed without a change, so the {} of that run ran together again",
+            project.prefix,
+            counted(files.len(), "file")
+        ));
     }
 
     /// Returns a step that fails before any test has run.
@@ -403,7 +433,8 @@ impl ProjectTests {
     fn remarks(&self) -> Vec<String> {
         let mut remarks = Vec::new();
 
-        if let Some(why) = &self.why_all {
+        // An option such as `--failed` may have left out files that the records would have run.
+        if let Some(why) = self.why_all.as_ref().filter(|_| self.left_out == 0) {
             let run = if self.files.deferred > 0 {
                 "have to run"
             } else {

@@ -11,7 +11,7 @@ defmodule Aiex.NativeBuild do
 
   @note ".mix/aiex.native"
   @source_directories "{c_src,src,native,include}"
-  # Make can be trusted to notice an edit of these files.
+  # Make notices an edit of these files by their times.
   @compiled_directly ~w(.c .cc .cpp .cxx .m .s .S)
   @read_indirectly ~w(.h .hh .hpp .hxx .inc .def .mk .cmake)
   # Mix owns these entries of an application's build.
@@ -59,10 +59,25 @@ defmodule Aiex.NativeBuild do
 
   defp describe(file) do
     cond do
-      Path.extname(file) in @compiled_directly -> [file]
-      Path.extname(file) in @read_indirectly -> [{file, File.read(file)}]
-      String.starts_with?(Path.basename(file), "Makefile") -> [{file, File.read(file)}]
-      true -> []
+      Path.extname(file) in @compiled_directly ->
+        [{file, older_than_its_write?(file) and File.read(file)}]
+
+      Path.extname(file) in @read_indirectly ->
+        [{file, File.read(file)}]
+
+      String.starts_with?(Path.basename(file), "Makefile") ->
+        [{file, File.read(file)}]
+
+      true ->
+        []
     end
+  end
+
+  # This is so for a backup that was moved into place. Make would take it for already compiled.
+  defp older_than_its_write?(file) do
+    match?(
+      {:ok, %{mtime: modified, ctime: written}} when modified < written,
+      File.stat(file, time: :posix)
+    )
   end
 end

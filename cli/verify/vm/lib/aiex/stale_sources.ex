@@ -102,8 +102,18 @@ defmodule Aiex.StaleSources do
   defp mark(app, root, since) do
     unless File.exists?(Project.manifest(app)), do: remove_modules(app)
 
+    unless Project.in_deps?(root),
+      do: Aiex.ErlangSources.mark_outdated(root, erlang_directories(root), Project.build(app))
+
     stale = for source <- Project.sources(app), stale?(source, root, since), do: source.path
     PrivateApi.invalidate_sources(Project.manifest(app), stale)
+  end
+
+  # Mix has not loaded the settings of a dependency by path yet, so it gets the default directories.
+  defp erlang_directories(root) do
+    {_root, config} = List.keyfind(Project.members(), root, 0, {root, []})
+
+    Enum.uniq([config[:erlc_include_path] || "include" | config[:erlc_paths] || ["src"]])
   end
 
   defp last_modified(path) do
