@@ -43,7 +43,7 @@ pub struct TestChanges {
     /// New tests, each with a seed with which it failed.
     pub flaky: Vec<(String, i64)>,
     pub broken: Vec<BrokenTest>,
-    /// These would still pass, but they are gone, and fewer tests have been added.
+    /// This lists the removed tests that would still pass. It is empty if as many tests were added.
     pub removed: Vec<String>,
     pub not_compared: Vec<String>,
     pub notes: Vec<String>,

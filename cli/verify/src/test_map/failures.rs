@@ -14,7 +14,7 @@ use crate::inputs::Inputs;
 /// At most this many failed runs are remembered. The oldest one is forgotten first.
 const FAILED_RUNS_MAX: usize = 8;
 
-/// One run of several test files, in which some of them have failed.
+/// This describes one run of several test files, in which some of them have failed.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct FailedRun {
     /// All the files of the run.

@@ -25,6 +25,14 @@ defmodule Aiex.SuiteTest do
            } = run.answer["files"]
   end
 
+  test "a run does not pass if its reads were not watched to the end" do
+    kill = "Process.exit(Process.whereis(Aiex.OutsideReads), :kill)"
+    [run] = ask(new(%{"test/a_test.exs" => test_file("ATest", kill)}), [suite()])
+
+    assert run.status == "failed"
+    assert run.output =~ "could not watch which files the tests read"
+  end
+
   test "the files that leave the application environment changed are named" do
     restores =
       "Application.put_env(:shop, :b, 1); on_exit(fn -> Application.delete_env(:shop, :b) end)"

@@ -30,20 +30,27 @@ defmodule Aiex.OutsideReads do
     Enum.each(Lookups.file_reads(), &:erlang.trace_pattern(&1, true, meta: tracer))
   end
 
-  @doc "Stops watching, and returns when all entries are written."
+  @doc """
+  Stops watching, and returns when all entries are written.
+
+  Raises if the watcher has died, because the run must not pass on a list that lacks some reads.
+  """
   @spec stop() :: :ok
   def stop do
-    if tracer = Process.whereis(__MODULE__) do
-      Enum.each(Lookups.file_reads(), &:erlang.trace_pattern(&1, false, [:meta]))
-      delivered = :erlang.trace_delivered(:all)
-      receive do: ({:trace_delivered, :all, ^delivered} -> :ok)
+    Enum.each(Lookups.file_reads(), &:erlang.trace_pattern(&1, false, [:meta]))
+    delivered = :erlang.trace_delivered(:all)
+    receive do: ({:trace_delivered, :all, ^delivered} -> :ok)
 
-      monitor = Process.monitor(tracer)
-      send(tracer, :stop)
-      receive do: ({:DOWN, ^monitor, _, _, _} -> :ok)
+    monitor = Process.monitor(__MODULE__)
+    if tracer = Process.whereis(__MODULE__), do: send(tracer, :stop)
+
+    receive do
+      {:DOWN, ^monitor, _, _, :normal} ->
+        :ok
+
+      {:DOWN, ^monitor, _, _, reason} ->
+        Mix.raise("Aiex could not watch which files the tests read: #{inspect(reason)}")
     end
-
-    :ok
   end
 
   defp loop(state) do
